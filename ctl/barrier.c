@@ -19,13 +19,13 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "ctl/command.h"
+#include "ctl/base/files.h"
+#include "ctl/base/monitor.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/base/watchdog.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
-#include "ctl/watchdog.h"
-#include "ctl/monitor.h"
+#include "ctl/supervise/command.h"
 
 struct barrier {
     const struct ctl_options *o;

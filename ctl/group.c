@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
 
 void group_init(struct group *g, const char *path, const char *name, int parallel)
 {

@@ -16,9 +16,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "ctl/content.h"
+#include "ctl/base/monitor.h"
 #include "ctl/core/report.h"
-#include "ctl/monitor.h"
+#include "ctl/install/content.h"
 
 struct group {
     const char *name; /* of this host */

@@ -11,13 +11,13 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/base/watchdog.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
-#include "ctl/supervisor.h"
-#include "ctl/terminal.h"
-#include "ctl/watchdog.h"
+#include "ctl/supervise/supervisor.h"
+#include "ctl/supervise/terminal.h"
 
 enum { LEADER_TRIES = 20, LEADER_RETRY_MS = 50 };
 

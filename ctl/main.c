@@ -15,13 +15,13 @@
 #include "common/spelling.h"
 #include "common/version.h"
 #include "common/xalloc.h"
-#include "ctl/child.h"
+#include "ctl/base/child.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/base/watchdog.h"
 #include "ctl/core/words.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
-#include "ctl/watchdog.h"
 
 enum { COUNT_MAX = 100000, OPTIONS_MAX = 14 };
 

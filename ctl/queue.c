@@ -26,15 +26,15 @@
 #include "common/clock.h"
 #include "common/process.h"
 #include "common/xalloc.h"
-#include "ctl/child.h"
+#include "ctl/base/child.h"
+#include "ctl/base/files.h"
+#include "ctl/base/monitor.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
 #include "ctl/room.h"
-#include "ctl/say.h"
-#include "ctl/script.h"
-#include "ctl/signals.h"
-#include "ctl/supervisor.h"
-#include "ctl/monitor.h"
+#include "ctl/supervise/script.h"
+#include "ctl/supervise/supervisor.h"
 
 /* What the mount takes in one write. */
 enum { ITEM_BYTES_MAX = 255 * 4096 };

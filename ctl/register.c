@@ -15,14 +15,14 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "ctl/command.h"
+#include "ctl/base/files.h"
+#include "ctl/base/monitor.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
 #include "ctl/core/words.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/monitor.h"
-#include "ctl/say.h"
-#include "ctl/script.h"
-#include "ctl/signals.h"
+#include "ctl/supervise/command.h"
+#include "ctl/supervise/script.h"
 
 enum { UNLIST_WAIT_MS = 2000, FIRST_TRY_WAIT_MS = 2000, FIRST_TRY_POLL_MS = 5 };
 

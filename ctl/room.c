@@ -10,7 +10,7 @@
 
 #include "common/assert.h"
 #include "common/xalloc.h"
-#include "ctl/files.h"
+#include "ctl/base/files.h"
 
 enum {
     ROOM_ZNODES = 4,  /* the lock's queue and entry, the record of attempts, and .failed */

@@ -15,11 +15,11 @@
 
 #include "common/clock.h"
 #include "common/xalloc.h"
-#include "ctl/child.h"
+#include "ctl/base/child.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
 
 /* From best to worst. */
 enum health {

@@ -11,11 +11,11 @@
 
 #include "common/clock.h"
 #include "common/progress.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
 #include "ctl/ctl.h"
-#include "ctl/files.h"
 #include "ctl/group.h"
-#include "ctl/say.h"
-#include "ctl/signals.h"
 
 enum { PROGRESS_MS = 250 };
 

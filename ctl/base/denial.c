@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/base/denial.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+
+/* Returns the path or its nearest ancestor that stat accepts, for the caller to free. */
+static char *find_existing(const char *path, struct stat *st)
+{
+    char *at = xstrdup(path);
+    while (stat(at, st) != 0) {
+        char *parent = files_parent(at);
+        bool is_top = strcmp(parent, at) == 0;
+        free(at);
+        at = parent;
+        if (is_top) {
+            free(at);
+            return NULL;
+        }
+    }
+    return at;
+}
+
+/* An ACL takes its bits from all three classes, and umask= leaves those of the owner. */
+static bool is_denied_by_mode(const char *path, const struct stat *st)
+{
+    return ((st->st_mode & S_IRUSR) && access(path, R_OK) != 0 && errno == EACCES) ||
+           ((st->st_mode & S_IWUSR) && access(path, W_OK) != 0 && errno == EACCES);
+}
+
+static char *describe(const char *path, const struct stat *st, int err)
+{
+    if (!(st->st_mode & 0444)) {
+        return xasprintf("Permission denied: the ACL of %s does not let the mount read it; the "
+                         "mount's log names its login",
+                         path);
+    }
+    if (err != -EACCES) {
+        return NULL;
+    }
+    if (st->st_uid != getuid() && is_denied_by_mode(path, st)) {
+        return xasprintf("Permission denied: %s has mode %04o, owner %u and group %u; mount with "
+                         "uid=, or gid= and umask=002, or with posix and use chown",
+                         path, st->st_mode & 07777, st->st_uid, st->st_gid);
+    }
+    if (!(st->st_mode & 0222)) {
+        return xasprintf("Permission denied: the ACL of %s does not let the mount change it", path);
+    }
+    return xstrdup("Permission denied by an ACL or a mode; for an ACL, the mount's log names the "
+                   "znode and the login");
+}
+
+char *denial_describe(const char *path, int err)
+{
+    if ((err != -EACCES && err != -ENOTDIR) || path[0] != '/') {
+        return NULL;
+    }
+    struct stat st;
+    char *existing = find_existing(path, &st);
+    char *text = existing && files_check_mount(existing) == 0 ? describe(existing, &st, err) : NULL;
+    free(existing);
+    return text;
+}

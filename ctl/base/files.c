@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/base/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+
+enum { TEXT_BYTES_MAX = 2 << 20, REOPENS_MAX = 10 };
+
+void files_close(int fd)
+{
+    if (fd >= 0) {
+        close(fd);
+    }
+}
+
+int files_write(int fd, const void *bytes, size_t len)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t count = write(fd, (const char *)bytes + done, len - done);
+        if (count < 0) {
+            return -errno;
+        }
+        done += (size_t)count;
+    }
+    return 0;
+}
+
+int files_read(int fd, struct buf *out, size_t limit)
+{
+    char bytes[1 << 16];
+    ssize_t count;
+    while ((count = read(fd, bytes, sizeof(bytes))) > 0) {
+        if (buf_readable(out) + (size_t)count > limit) {
+            return -EFBIG;
+        }
+        buf_append(out, bytes, (size_t)count);
+    }
+    return count < 0 ? -errno : 0;
+}
+
+int files_read_path(const char *path, struct buf *out)
+{
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* it may be a fifo */
+    int err = fd < 0 ? -errno : files_read(fd, out, TEXT_BYTES_MAX);
+    files_close(fd);
+    return err;
+}
+
+/* Listing the attributes comes first: reading one would create the znode, and other hosts would see the file empty. */
+static int check_stored(int fd)
+{
+    char length[16] = "";
+    ssize_t len = flistxattr(fd, NULL, 0);
+    if (len == 0) {
+        return -ENOENT;
+    }
+    if (len < 0 || fgetxattr(fd, "user.zk.dataLength", length, sizeof(length) - 1) < 0) {
+        return errno == ESTALE ? 0 : -errno; /* a replaced file keeps its last stored bytes */
+    }
+    return strcmp(length, "0") == 0 ? -ENODATA : 0;
+}
+
+int files_open_stored(const char *path, int flags)
+{
+    for (int reopens = 0; reopens < REOPENS_MAX; reopens++) {
+        struct stat st;
+        char byte;
+        int fd = open(path, flags | O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0) {
+            return -errno;
+        }
+        int err = check_stored(fd);
+        if (err == -ENOENT || err == -ENODATA) {
+            /* The mount raises an event at the store only if the file was read before it. */
+            (void)!pread(fd, &byte, 1, 0);
+            err = check_stored(fd);
+        }
+        if (!err) {
+            return fd;
+        }
+        bool is_unlinked = err == -ENOENT && fstat(fd, &st) == 0 && st.st_nlink == 0;
+        close(fd);
+        if (!is_unlinked) { /* or else another file may have the name */
+            return err;
+        }
+    }
+    return -ESTALE;
+}
+
+int files_open_memory(const struct buf *bytes)
+{
+    int fd = memfd_create("zkfsctl", MFD_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = bytes ? files_write(fd, buf_head(bytes), buf_readable(bytes)) : 0;
+    if (err) {
+        close(fd);
+        return err;
+    }
+    lseek(fd, 0, SEEK_SET);
+    return fd;
+}
+
+const char *files_base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+char *files_parent(const char *path)
+{
+    char *copy = xstrdup(path);
+    char *parent = xstrdup(dirname(copy));
+    free(copy);
+    return parent;
+}
+
+char *files_absolute(const char *path)
+{
+    char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    char *absolute = cwd ? xasprintf("%s/%s", cwd, path) : xstrdup(path);
+    for (size_t len = strlen(absolute); len > 1 && absolute[len - 1] == '/'; len--) {
+        absolute[len - 1] = '\0';
+    }
+    free(cwd);
+    return absolute;
+}
+
+int files_check_mount(const char *path)
+{
+    struct stat st;
+    struct statfs fs;
+    int err = stat(path, &st) == 0 && statfs(path, &fs) == 0 ? 0 : -errno;
+    if (!err && fs.f_type != FUSE_SUPER_MAGIC) {
+        return -EMEDIUMTYPE;
+    }
+    /* An attribute of a file that is being created would publish it empty, and a scratch file has none. */
+    bool is_file = !err && !S_ISDIR(st.st_mode);
+    if (is_file || err == -ENOENT || err == -ENOTDIR) {
+        char *real = realpath(path, NULL);
+        char *parent = files_parent(real ? real : path);
+        if (strcmp(parent, path) != 0) {
+            err = files_check_mount(parent);
+        }
+        free(parent);
+        free(real);
+        if (!is_file || err != -EMEDIUMTYPE) {
+            return err;
+        }
+    } else if (err) {
+        return err;
+    }
+    bool is_foreign =
+        getxattr(path, "user.zk.kind", NULL, 0) < 0 && (errno == ENODATA || errno == EOPNOTSUPP);
+    return is_foreign ? -EMEDIUMTYPE : 0;
+}
+
+bool files_is_read_only(const char *path)
+{
+    struct statvfs fs;
+    if (statvfs(path, &fs) == 0) {
+        return (fs.f_flag & ST_RDONLY) != 0;
+    }
+    bool is_missing = errno == ENOENT;
+    char *parent = files_parent(path);
+    bool is_read_only = is_missing && strcmp(parent, path) != 0 && files_is_read_only(parent);
+    free(parent);
+    return is_read_only;
+}
+
+/* No directory can be made below one that denies the mount, so only the last one can. */
+static char last_made[PATH_MAX];
+
+int files_undo_if_denied(const char *path, int err)
+{
+    size_t len = strlen(last_made);
+    if ((err == -EACCES || err == -ENOTDIR) && len > 0 && strncmp(path, last_made, len) == 0 &&
+        (path[len] == '/' || path[len] == '\0')) {
+        /* A directory that the mount may not read can show as a file. */
+        if (rmdir(last_made) != 0 && errno == ENOTDIR && files_is_unreadable(last_made)) {
+            unlink(last_made);
+        }
+        last_made[0] = '\0';
+    }
+    return err;
+}
+
+bool files_is_unreadable(const char *path)
+{
+    char byte;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool is_denied = (fd < 0 || read(fd, &byte, 1) < 0) && errno == EACCES;
+    files_close(fd);
+    return is_denied;
+}
+
+int files_make_directory(const char *path)
+{
+    struct stat st;
+    int err = files_check_mount(path);
+    if (err) {
+        return err;
+    }
+    if (stat(path, &st) == 0) {
+        return S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
+    }
+    if (errno != ENOENT) {
+        return -errno;
+    }
+    char *parent = files_parent(path);
+    err = files_make_directory(parent);
+    free(parent);
+    if (err) {
+        return err;
+    }
+    if (mkdir(path, 0777) != 0) {
+        return errno == EEXIST ? 0 : files_undo_if_denied(path, -errno);
+    }
+    snprintf(last_made, sizeof(last_made), "%s", path);
+    return 0;
+}
+
+const char *files_control_name(void)
+{
+    const char *name = getenv("ZKFS_CONTROL_NAME");
+    return name && name[0] ? name : ".zk";
+}
+
+int files_open_control(const char *dir, const char *kind, const char *name, int flags)
+{
+    char *path = xasprintf("%s/%s/%s/%s", dir, files_control_name(), kind ? kind : ".", name);
+    int fd = open(path, flags | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        fd = -errno;
+    }
+    free(path);
+    if (fd == -ENOENT && access(dir, F_OK) == 0) {
+        path = xasprintf("%s/%s", dir, files_control_name());
+        if (access(path, F_OK) != 0 && files_check_mount(dir) == 0) {
+            fd = -ENOPKG;
+        }
+        free(path);
+    }
+    return fd;
+}
+
+int files_create_znode(const char *dir, const char *kind, const char *name, const struct buf *bytes)
+{
+    int fd = files_open_control(dir, kind, name, O_RDWR | O_CREAT);
+    int err = fd < 0 ? fd : files_write(fd, buf_head(bytes), buf_readable(bytes));
+    if (err) {
+        files_close(fd);
+        return err;
+    }
+    return fd;
+}
+
+bool files_holds_znode(int fd, const char *dir)
+{
+    struct stat held;
+    struct stat st;
+    char byte;
+    return fd >= 0 && read(fd, &byte, 1) >= 0 && fstat(fd, &held) == 0 && stat(dir, &st) == 0 &&
+           held.st_dev == st.st_dev;
+}
+
+int files_read_number(const char *path, const char *name, int64_t *out)
+{
+    char attribute[64];
+    char text[32] = "";
+    snprintf(attribute, sizeof(attribute), "user.zk.%s", name);
+    if (getxattr(path, attribute, text, sizeof(text) - 1) < 0) {
+        return -errno;
+    }
+    *out = (int64_t)strtoull(text, NULL, 0);
+    return 0;
+}
+
+static int read_root_file(const char *dir, const char *name, struct buf *out)
+{
+    char *at = realpath(dir, NULL);
+    int err = at ? -ENOENT : -errno;
+    while (at && (err == -ENOENT || err == -ENOTDIR) && files_check_mount(at) != -EMEDIUMTYPE) {
+        char *path = xasprintf("%s/%s/%s", at, files_control_name(), name);
+        err = files_read_path(path, out);
+        free(path);
+        char *parent = strcmp(at, "/") == 0 ? NULL : files_parent(at);
+        free(at);
+        at = parent;
+    }
+    free(at);
+    return err == -ENOTDIR ? -ENOENT : err;
+}
+
+int files_read_session(const char *dir, struct buf *out)
+{
+    return read_root_file(dir, "session", out);
+}
+
+int files_read_stats(const char *dir, struct buf *out)
+{
+    return read_root_file(dir, "stats", out);
+}
+
+/* The mount never answers this from memory. A refusal is a reply too. */
+int files_ask_server(const char *dir)
+{
+    return getxattr(dir, "user.zk.acl", NULL, 0) >= 0 || errno == EACCES ? 0 : -errno;
+}
+
+/* -ENOENT: unknown. */
+static int check_session(const char *dir)
+{
+    struct buf session = BUF_EMPTY;
+    int err = files_read_session(dir, &session);
+    char *text = buf_take_str(&session);
+    if (!err && !strstr(text, "\nstate connected\n")) {
+        err = -EHOSTDOWN;
+    }
+    free(text);
+    return err;
+}
+
+int files_reach_server(const char *dir)
+{
+    int err = check_session(dir);
+    err = !err || err == -ENOENT ? files_ask_server(dir) : err;
+    return err ? err
+               : files_check_session(dir); /* the disk cache answers once the server is lost */
+}
+
+int files_reach_leader(const char *dir)
+{
+    int err = files_reach_server(dir);
+    if (err || getxattr(dir, "user.zk.sync", NULL, 0) >= 0 || errno == ENODATA) {
+        return err;
+    }
+    return errno == EROFS ? -EHOSTDOWN : -errno;
+}
+
+int files_check_session(const char *dir)
+{
+    return check_session(dir) == -EHOSTDOWN ? -EHOSTDOWN : 0;
+}
+
+int files_name_outage(const char *path, int err)
+{
+    return err == -EROFS && !files_is_read_only(path) ? -EHOSTDOWN : err;
+}
+
+bool files_is_permanent(int err)
+{
+    switch (-err) {
+    case EACCES:
+    case EPERM:
+    case EINVAL:
+    case EILSEQ:
+    case ENAMETOOLONG:
+    case ENOTDIR:
+    case ELOOP:
+    case EFBIG:
+    case ENOLCK:
+    case ENOPKG:
+    case EPROTONOSUPPORT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+int files_read_report(const char *path, struct report *out)
+{
+    struct buf text = BUF_EMPTY;
+    int err = files_read_path(path, &text);
+    report_parse(out, buf_head(&text), buf_readable(&text));
+    buf_fini(&text);
+    return err == -ENOENT ? 0 : err;
+}
+
+int files_write_report(int fd, const struct report *report)
+{
+    struct buf text = BUF_EMPTY;
+    report_format(report, &text);
+    int err = ftruncate(fd, 0) == 0 && lseek(fd, 0, SEEK_SET) == 0 ? 0 : -errno;
+    if (!err) {
+        err = files_write(fd, buf_head(&text), buf_readable(&text));
+    }
+    if (!err && fsync(fd) != 0) {
+        err = -errno;
+    }
+    buf_fini(&text);
+    return err;
+}
+
+int files_store_report(const char *path, const struct report *report)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+    int err = fd < 0 ? -errno : files_write_report(fd, report);
+    files_close(fd);
+    return err;
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_BASE_PROGRAM_H
+#define CTL_BASE_PROGRAM_H
+
+/* What all of zkfsctl shares: its errors, exit statuses and options. */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define CTL_NEVER INT64_MAX
+
+enum {
+    CTL_RETRY_MS = 1000,
+    CTL_ANSWER_MS = 1000, /* for a lock request, however short --timeout is */
+};
+
+/* Errnos of our own, for causes that share theirs with others. */
+enum {
+    CTL_ELOCKED = 4096, /* another process holds the lock */
+    CTL_EOWNER,         /* the process may not give a file its owner or group */
+    CTL_EMOUNTPOINT,    /* a mount point cannot be renamed over */
+    CTL_ENOROOM,        /* a hard quota refuses a consumer's znodes */
+    CTL_EOWNACL,        /* the mount may not read what it has created */
+};
+
+enum ctl_exit {
+    CTL_EXIT_FAILED = 1,
+    CTL_EXIT_USAGE = 2,
+    CTL_EXIT_STALE = 3,
+    CTL_EXIT_OFFLINE = 4,
+    CTL_EXIT_DEAD = 5,
+    CTL_EXIT_UNAVAILABLE = 69,
+    CTL_EXIT_TIMEOUT = 75,
+    CTL_EXIT_LOCK_LOST = 76,
+    CTL_EXIT_CANNOT_RUN = 126,
+    CTL_EXIT_NOT_FOUND = 127,
+    CTL_EXIT_SIGNAL = 128, /* plus its number */
+};
+
+/* What --mode and --owner ask for. A member that is -1 was not given. */
+struct copy_access {
+    int mode; /* of a file; a directory gets x where this gives r */
+    uid_t user;
+    gid_t group;
+};
+
+#define COPY_ACCESS_NONE                                                                           \
+    {                                                                                              \
+        -1, (uid_t)-1, (gid_t)-1                                                                   \
+    }
+
+/* The command line, with defaults filled in. main.c says which command takes which option. */
+struct ctl_options {
+    const char *path; /* the first operand, made absolute; NULL: none */
+    char **operands;
+    int operand_count;
+    char **command; /* after "--"; NULL: none */
+    const char *host;
+    const char *name; /* NULL: not given */
+    const char *to, *group, *failed, *check_dir;
+    const char *render, *check, *verify, *health;
+    int64_t timeout_ms, debounce_ms, settle_ms, interval_ms, drain_ms, delay_ms, linger_ms;
+    int64_t deadline_ms; /* of lock and barrier: when --timeout ends the first wait */
+    int64_t parallel, hosts, attempts, failures;
+    struct copy_access access;
+    bool once, nonblock, campaign, retry, until_empty, json, prometheus;
+};
+
+#endif

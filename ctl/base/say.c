@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/base/say.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/denial.h"
+#include "ctl/base/program.h"
+#include "ctl/core/words.h"
+
+static uint64_t last_hash;
+
+/* zkfsctl also prints from background process groups, which `stty tostop` would stop. */
+static void print_line(const struct buf *line)
+{
+    sigset_t ttou;
+    sigset_t before;
+    sigemptyset(&ttou);
+    sigaddset(&ttou, SIGTTOU);
+    sigprocmask(SIG_BLOCK, &ttou, &before);
+    fwrite(buf_head(line), 1, buf_readable(line), stderr);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
+void say(const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    char *text = xvasprintf(format, ap);
+    va_end(ap);
+    struct buf line = BUF_EMPTY;
+    buf_append_str(&line, "zkfsctl: ");
+    words_escape(&line, text, strlen(text), WORDS_TERMINAL);
+    buf_append_str(&line, "\n");
+    print_line(&line);
+    last_hash = words_hash(WORDS_HASH_START, text, strlen(text));
+    buf_fini(&line);
+    free(text);
+}
+
+/* Says the text, unless it was the last message. */
+static void say_once(char *take_text)
+{
+    if (words_hash(WORDS_HASH_START, take_text, strlen(take_text)) != last_hash) {
+        say("%s", take_text);
+    }
+    free(take_text);
+}
+
+bool say_has_terminal(void)
+{
+    return isatty(STDERR_FILENO);
+}
+
+void say_waiting(const char *format, ...)
+{
+    if (say_has_terminal()) {
+        va_list ap;
+        va_start(ap, format);
+        say_once(xvasprintf(format, ap));
+        va_end(ap);
+    }
+}
+
+const char *say_reason(int err)
+{
+    switch (-err) {
+    case EMEDIUMTYPE:
+        return "not on a zkfs mount";
+    case ENOPKG:
+        return "the mount has no control directory; with control_name=, set ZKFS_CONTROL_NAME";
+    case EPROTONOSUPPORT:
+        return "the mount's daemon is too old to confirm locks";
+    case ETOOMANYREFS:
+        return "inotify is at its limit; raise fs.inotify.max_user_instances or max_user_watches";
+    case EHOSTDOWN:
+        return "the mount has no server";
+    case ETIMEDOUT:
+        return "no answer in time";
+    case CTL_ELOCKED:
+        return "it is locked";
+    case CTL_EOWNER:
+        return "this user may not give the new file its owner and group; chown the installed file "
+               "to this user and its group, or choose those with --owner";
+    case CTL_EMOUNTPOINT:
+        return "it is a mount point, which a rename cannot replace; mount its directory instead";
+    case CTL_ENOROOM:
+        return "Disk quota exceeded: a consumer needs 4 free znodes and 512 bytes; raise the limit "
+               "with `zkcli setquota`, or move some items out of the queue";
+    case CTL_EOWNACL:
+        return "Permission denied: acl= does not admit this mount, so other hosts may be denied "
+               "too; check its networks and logins";
+    case ESHUTDOWN:
+        return "the mount's daemon is stopping";
+    case ENOTCONN:
+        return "the mount's daemon has ended";
+    default:
+        return strerror(-err);
+    }
+}
+
+int say_cannot(const char *verb, const char *path, int err)
+{
+    if (err != -EINTR) {
+        char *denial = denial_describe(path, err);
+        say_once(xasprintf("cannot %s %s: %s", verb, path, denial ? denial : say_reason(err)));
+        free(denial);
+    }
+    return CTL_EXIT_UNAVAILABLE;
+}

@@ -1,0 +1,608 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/install/apply.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/install/copy.h"
+#include "ctl/install/notice.h"
+#include "ctl/supervise/script.h"
+
+enum {
+    CLAIM_RETRY_MS = 50,
+    PRESTART_WAIT_MS = 5000,
+    SERVICE_START_MS = 10000, /* until a provisional install with a fallback is reloaded */
+};
+
+void apply_init(struct apply *a, const struct ctl_options *o)
+{
+    *a = (struct apply){ .o = o, .target.claim = -1, .reloading = -1, .rejection = -1 };
+    if (o->to) {
+        target_init(&a->target, o->to, &o->access, o->command != NULL);
+    }
+}
+
+static void discard_value(struct apply *a)
+{
+    if (a->temporary) {
+        (void)copy_remove(a->temporary);
+    }
+    free(a->temporary);
+    a->temporary = NULL;
+    a->value = NULL;
+    a->is_reinstall = false;
+    notice_withdraw(&a->reloading);
+    content_free(&a->rendered);
+}
+
+void apply_discard(struct apply *a)
+{
+    discard_value(a);
+    target_release(&a->target);
+}
+
+void apply_fini(struct apply *a)
+{
+    discard_value(a);
+    target_fini(&a->target);
+    notice_withdraw(&a->rejection);
+    content_free(&a->installed);
+}
+
+bool apply_has_nothing(const struct apply *a)
+{
+    return a->o->to && !target_exists(&a->target);
+}
+
+/* Runs the script, or with NULL the reload. Returns whether it has succeeded. */
+static bool run(struct apply *a, const char *role, const char *script, const struct content *input,
+                struct buf *output, struct buf *cause)
+{
+    const struct script_job job = { .kind = script ? COMMAND_SCRIPT : COMMAND_RELOAD,
+                                    .role = role,
+                                    .script = script,
+                                    .argv = a->o->command,
+                                    .input = input->count > 0 ? &input->entries[0].bytes : NULL,
+                                    .output = output,
+                                    .timeout_ms = a->o->timeout_ms };
+    char *failure = script_run(&job, script ? NULL : &a->is_overlapped);
+    if (!failure) {
+        return true;
+    }
+    buf_append_str(cause, failure);
+    free(failure);
+    return false;
+}
+
+static enum follow_event fail_to_write(const char *path, int err, struct buf *cause)
+{
+    if (err == -CTL_ELOCKED || err == -EINTR) {
+        return FOLLOW_ON_ERROR;
+    }
+    buf_printf(cause, "cannot write %s: %s", path, say_reason(err));
+    return FOLLOW_ON_UNWRITABLE;
+}
+
+bool apply_is_prestart(const struct ctl_options *o)
+{
+    return o->once && o->to && !o->command && !o->verify;
+}
+
+bool apply_yields_to_reload(struct apply *a)
+{
+    if (apply_is_prestart(a->o) && notice_exists(a->target.path, NOTICE_RELOADING)) {
+        say("a follower is reloading %s; leaving the file to it", a->target.path);
+        a->has_yielded = true;
+    }
+    return a->has_yielded;
+}
+
+bool apply_yields_to_rejection(struct apply *a, const struct content *source)
+{
+    if (apply_is_prestart(a->o) && !apply_has_nothing(a) &&
+        notice_exists(a->target.path, content_hash(source))) {
+        say("the follower of %s has rejected this version; leaving the file to it", a->target.path);
+        a->has_yielded = true;
+    }
+    return a->has_yielded;
+}
+
+/* A service's start waits for a follower's check, but not for the turns of other hosts. */
+static int claim(struct apply *a)
+{
+    int64_t patience_ms = a->o->once ? 0 : CTL_NEVER;
+    if (apply_is_prestart(a->o)) {
+        patience_ms = signals_earlier(a->o->timeout_ms, PRESTART_WAIT_MS);
+    }
+    int64_t deadline_ms = signals_after(signals_later(patience_ms, CLAIM_RETRY_MS));
+    int err = target_claim(&a->target);
+    if (err == -CTL_ELOCKED) {
+        say("another follower is installing %s", a->target.path);
+    }
+    while (err == -CTL_ELOCKED && !apply_yields_to_reload(a) && clock_boot_ms() < deadline_ms) {
+        int64_t pause_ms = CLAIM_RETRY_MS + getpid() % CLAIM_RETRY_MS; /* two can deny each other */
+        err = signals_sleep(signals_after(pause_ms)) ? target_claim(&a->target) : -EINTR;
+    }
+    return err;
+}
+
+static bool is_provisional(const struct ctl_options *o)
+{
+    return o->once && !o->verify;
+}
+
+static void confirm(struct apply *a)
+{
+    target_confirm(&a->target, apply_is_prestart(a->o));
+    if (!is_provisional(a->o)) {
+        target_unmark_provisional(&a->target);
+    }
+}
+
+/* ---- the check --------------------------------------------------------------------------------------------------------- */
+
+static enum follow_event check(struct apply *a, const char *file, struct buf *cause)
+{
+    setenv("ZKFS_FILE", file, 1);
+    return run(a, "check", a->o->check, a->value, NULL, cause) ? FOLLOW_ON_OK : FOLLOW_ON_REJECTED;
+}
+
+static enum follow_event check_beside_target(struct apply *a, struct buf *cause)
+{
+    char *file;
+    int err = target_show(&a->target, &file);
+    if (err) {
+        return fail_to_write(a->target.path, err, cause);
+    }
+    enum follow_event event = check(a, file, cause);
+    err = target_hide(&a->target, file);
+    return err && event == FOLLOW_ON_OK ? fail_to_write(a->target.path, err, cause) : event;
+}
+
+/*
+ * The copy is written in a private directory, and then renamed. That directory is empty only while the copy is in place, so
+ * after a crash it tells a copy from a file of the user's, which is never replaced.
+ */
+static int place_copy(struct apply *a, const char *marker, const char *file)
+{
+    struct stat st;
+    if (rmdir(marker) == 0) {
+        (void)copy_remove(file);
+    }
+    (void)copy_remove(marker);
+    if (lstat(file, &st) == 0) {
+        return -EEXIST;
+    }
+    char *copy = xasprintf("%s/new", marker);
+    int err = mkdir(marker, 0700) == 0 ? 0 : -errno;
+    if (!err) {
+        err = copy_write(a->value, copy, a->target.path, &a->o->access);
+    }
+    if (!err && rename(copy, file) != 0) {
+        err = -errno;
+    }
+    free(copy);
+    return err;
+}
+
+/* Followers whose targets have one name can share the directory, and take turns. */
+static enum follow_event check_in_directory(struct apply *a, struct buf *cause)
+{
+    const char *name = files_base_name(a->o->to);
+    char *file = xasprintf("%s/%s", a->o->check_dir, name);
+    char *marker = xasprintf("%s/.zkfsctl-check.%s~", a->o->check_dir, name);
+    int dir = open(a->o->check_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int err = dir < 0 ? -errno : 0;
+    if (!err && signals_flock(dir, LOCK_EX, CTL_NEVER) == -EINTR) { /* NFS locks no directory */
+        err = -EINTR;
+    }
+    enum follow_event event;
+    if (err) {
+        event = fail_to_write(file, err, cause);
+    } else {
+        err = place_copy(a, marker, file);
+        event = err ? fail_to_write(file, err, cause) : check(a, file, cause);
+        if (err || copy_remove(file) == 0) {
+            (void)copy_remove(marker);
+        }
+    }
+    files_close(dir);
+    free(marker);
+    free(file);
+    return event;
+}
+
+/* ---- preparing --------------------------------------------------------------------------------------------------------- */
+
+/* Commands read a directory from a copy, which neither changes nor vanishes under them. */
+static enum follow_event copy_source(struct apply *a, const struct content *source,
+                                     struct buf *cause)
+{
+    int err;
+    char *copy;
+    if (a->o->to) {
+        err = claim(a);
+        copy = xstrdup(a->target.source);
+        err = err ? err : target_copy_source(&a->target, source);
+    } else {
+        const char *dir = getenv("TMPDIR");
+        char *temporary = xasprintf("%s/zkfsctl.XXXXXX", dir && dir[0] ? dir : "/tmp");
+        err = mkdtemp(temporary) ? 0 : -errno;
+        copy = xasprintf("%s/source", temporary);
+        if (err) {
+            free(temporary);
+        } else {
+            a->temporary = temporary;
+            err = copy_write_private(source, copy);
+        }
+    }
+    setenv("ZKFS_SOURCE", copy, 1);
+    enum follow_event event = err ? fail_to_write(copy, err, cause) : FOLLOW_ON_OK;
+    free(copy);
+    return event;
+}
+
+static enum follow_event make_value(struct apply *a, const struct content *source,
+                                    struct buf *cause)
+{
+    enum follow_event event = FOLLOW_ON_OK;
+    setenv("ZKFS_SOURCE", "/dev/stdin", 1);
+    if (content_is_directory(source) && (a->o->render || !a->o->to)) {
+        event = copy_source(a, source, cause);
+    }
+    a->value = source;
+    if (event == FOLLOW_ON_OK && a->o->render) {
+        struct buf output = BUF_EMPTY;
+        if (!run(a, "render", a->o->render, source, &output, cause)) {
+            event = FOLLOW_ON_REJECTED;
+        }
+        content_derive(&a->rendered, &output, source);
+        a->value = &a->rendered;
+    }
+    return event;
+}
+
+static enum follow_event stage(struct apply *a, struct buf *cause)
+{
+    int err = claim(a);
+    if (!err) {
+        err = target_stage(&a->target, a->value);
+    }
+    if (err) {
+        return fail_to_write(a->target.path, err, cause);
+    }
+    if (!a->o->check) {
+        return FOLLOW_ON_OK;
+    }
+    return a->o->check_dir ? check_in_directory(a, cause) : check_beside_target(a, cause);
+}
+
+/* From here on the service may start with the installed file. */
+static void begin_reload(struct apply *a)
+{
+    setenv("ZKFS_FILE", a->target.path, 1);
+    if (a->reloading < 0 && !apply_is_prestart(a->o)) {
+        a->reloading = notice_post(a->target.path, NOTICE_RELOADING);
+    }
+}
+
+/* The service has got the file at its start, and needs no reload. But it may still be starting. */
+static bool await_verification(struct apply *a)
+{
+    struct buf failure = BUF_EMPTY;
+    int64_t limit_ms = target_has_fallback(&a->target) ? SERVICE_START_MS : CTL_NEVER;
+    int64_t deadline_ms = signals_after(signals_earlier(limit_ms, a->o->timeout_ms));
+    bool is_verified = false;
+    target_clear_directory(&a->target);
+    begin_reload(a);
+    for (int64_t pause_ms = a->o->settle_ms; signals_sleep(signals_after(pause_ms));
+         pause_ms = CTL_RETRY_MS) {
+        buf_reset(&failure);
+        is_verified = run(a, "verify", a->o->verify, a->value, NULL, &failure);
+        if (is_verified) {
+            break;
+        }
+        if (clock_boot_ms() >= deadline_ms) {
+            say("--once has installed %s, but %.*s", a->target.path, (int)buf_readable(&failure),
+                (const char *)buf_head(&failure));
+            break;
+        }
+    }
+    buf_fini(&failure);
+    a->service = is_verified ? APPLY_SERVICE_UP : APPLY_SERVICE_STARTING;
+    return is_verified;
+}
+
+bool apply_probe_service(struct apply *a)
+{
+    struct buf failure = BUF_EMPTY;
+    setenv("ZKFS_FILE", a->target.path, 1);
+    if (run(a, "verify", a->o->verify, &a->installed, NULL, &failure)) {
+        say("the service of %s has come up; trying the version again", a->target.path);
+        a->service = APPLY_SERVICE_LATE;
+    }
+    buf_fini(&failure);
+    return a->service == APPLY_SERVICE_LATE;
+}
+
+/* A provisional install that fails its verification is repeated as an ordinary one. */
+static enum follow_event finish_provisional(struct apply *a, struct buf *cause)
+{
+    int err = claim(a);
+    if (err == -CTL_ELOCKED || err == -EINTR) {
+        return FOLLOW_ON_ERROR;
+    }
+    if (a->o->verify && !await_verification(a)) {
+        a->loaded = 0;
+        return signals_stop() ? FOLLOW_ON_ERROR : stage(a, cause);
+    }
+    if (!err) {
+        confirm(a);
+    }
+    return FOLLOW_ON_SAME;
+}
+
+enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause)
+{
+    const struct ctl_options *o = a->o;
+    discard_value(a);
+    bool keeps_mode = !apply_has_nothing(a) && (!content_is_directory(source) || o->render);
+    if (o->to && o->access.mode < 0 && !keeps_mode) {
+        content_restrict(source);
+    }
+    enum follow_event event = make_value(a, source, cause);
+    if (event != FOLLOW_ON_OK) {
+        return event;
+    }
+    a->is_reinstall = o->to && !is_provisional(o) && target_is_provisional(&a->target) &&
+                      target_has(&a->target, a->value, &a->installed);
+    if (a->loaded == content_hash(a->value) &&
+        (!o->to || target_has(&a->target, a->value, &a->installed))) {
+        return a->is_reinstall ? finish_provisional(a, cause) : FOLLOW_ON_SAME;
+    }
+    if (o->to) {
+        return stage(a, cause);
+    }
+    char *file = content_is_directory(a->value) ? xasprintf("%s/source", a->temporary)
+                                                : xstrdup("/dev/stdin");
+    setenv("ZKFS_FILE", file, 1);
+    event = o->check ? check(a, file, cause) : FOLLOW_ON_OK;
+    free(file);
+    return event;
+}
+
+/* ---- install, reload, verify ------------------------------------------------------------------------------------------- */
+
+/* Returns 0, -ESTALE if the file differs, or the error of reading it. */
+static int compare(const struct content_entry *e, const char *path)
+{
+    struct stat st;
+    if (stat(path, &st) != 0) {
+        return -errno;
+    }
+    size_t len = buf_readable(&e->bytes);
+    if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT)) {
+        return -ESTALE;
+    }
+    if (S_ISDIR(e->mode)) {
+        return 0;
+    }
+    struct buf bytes = BUF_EMPTY;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int err = fd < 0 ? -errno : files_read(fd, &bytes, len);
+    if (err == -EFBIG ||
+        (!err && (buf_readable(&bytes) != len ||
+                  (len > 0 && memcmp(buf_head(&bytes), buf_head(&e->bytes), len) != 0)))) {
+        err = -ESTALE;
+    }
+    files_close(fd);
+    buf_fini(&bytes);
+    return err;
+}
+
+/* A file that the reload has changed is the service's own, and is not inspected. */
+static void note_rewritten_files(struct apply *a)
+{
+    for (size_t i = 0; i < a->installed.count && (a->o->command || a->o->verify); i++) {
+        struct content_entry *e = &a->installed.entries[i];
+        char *path = xasprintf("%s%s", a->target.path, e->path);
+        e->is_rewritten = compare(e, path) != 0;
+        free(path);
+    }
+}
+
+static bool reload(struct apply *a, const struct content *value, struct buf *cause)
+{
+    const struct ctl_options *o = a->o;
+    a->loaded = 0;
+    if (o->to) {
+        target_clear_directory(&a->target);
+        begin_reload(a);
+    }
+    if (o->command && !run(a, "reload", NULL, value, NULL, cause)) {
+        return false;
+    }
+    if (o->verify) {
+        for (int64_t end_ms = signals_after(o->settle_ms); clock_boot_ms() < end_ms;) {
+            signals_poll(NULL, 0, end_ms);
+        }
+        if (!run(a, "verify", o->verify, value, NULL, cause)) {
+            return false;
+        }
+    }
+    if (o->to) {
+        confirm(a);
+        note_rewritten_files(a);
+        a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
+    }
+    a->loaded = content_hash(value);
+    a->service = APPLY_SERVICE_UP;
+    return true;
+}
+
+static void read_installed(struct apply *a)
+{
+    content_free(&a->installed);
+    if (content_read(&a->installed, a->target.path) != 0) {
+        content_free(&a->installed);
+    }
+}
+
+/* Appends what became of the host. */
+static void roll_back(struct apply *a, struct buf *result)
+{
+    int err = target_restore(&a->target);
+    if (err == -ENOENT) {
+        buf_append_str(result, "there is no previous file, so the new one stays");
+        return;
+    }
+    if (err) {
+        buf_printf(result, "cannot restore the previous file: %s", say_reason(err));
+        return;
+    }
+    struct buf failure = BUF_EMPTY;
+    read_installed(a);
+    buf_append_str(result, "the previous file is restored");
+    if (!reload(a, &a->installed, &failure)) {
+        buf_append_str(result, ", but ");
+        buf_append(result, buf_head(&failure), buf_readable(&failure));
+    } else if (a->is_overlapped) {
+        buf_append_str(result, ", but that process may still load the new one");
+    } else {
+        buf_append_str(result, " and reloaded");
+    }
+    buf_fini(&failure);
+}
+
+enum follow_event apply_install(struct apply *a, struct buf *cause)
+{
+    if (a->o->to) {
+        if (is_provisional(a->o)) {
+            target_mark_provisional(&a->target, a->o->group != NULL);
+        }
+        int err = target_install(&a->target, a->is_reinstall);
+        if (err) {
+            buf_printf(cause, "cannot write %s: %s", a->target.path, say_reason(err));
+            return FOLLOW_ON_UNWRITABLE;
+        }
+        read_installed(a); /* not the value: the check may have changed the candidate */
+    }
+    a->is_overlapped = false;
+    if (a->service == APPLY_SERVICE_LATE) {
+        a->service = APPLY_SERVICE_UP;
+    }
+    if (reload(a, a->value, cause)) {
+        return FOLLOW_ON_OK;
+    }
+    if (a->o->to) {
+        buf_append_str(cause, "\n");
+        roll_back(a, cause);
+    }
+    return FOLLOW_ON_REJECTED;
+}
+
+void apply_note_rejection(struct apply *a, const struct content *source)
+{
+    int last = a->rejection;
+    a->rejection =
+        source && a->o->to && !a->o->once ? notice_post(a->target.path, content_hash(source)) : -1;
+    notice_withdraw(&last);
+    if (source && a->is_reinstall && target_has_fallback(&a->target)) {
+        struct buf result = BUF_EMPTY;
+        roll_back(a, &result);
+        char *text = buf_take_str(&result);
+        say("--once has installed a rejected version of %s; %s", a->target.path, text);
+        free(text);
+    }
+}
+
+enum follow_event apply_recover(struct apply *a)
+{
+    if (!a->o->to) {
+        return FOLLOW_ON_OK;
+    }
+    int err = claim(a);
+    if (err == -CTL_ELOCKED || err == -EINTR) {
+        return FOLLOW_ON_ERROR;
+    }
+    /* Another error recurs when a candidate is staged, and is reported then. */
+    if (!err && target_recover(&a->target)) {
+        struct buf result = BUF_EMPTY;
+        roll_back(a, &result);
+        char *text = buf_take_str(&result);
+        say("the last install of %s was interrupted; %s", a->target.path, text);
+        free(text);
+    } else if (apply_has_nothing(a)) {
+        say("nothing is installed at %s; the first version that passes will be", a->target.path);
+    } else {
+        read_installed(a);
+        a->loaded = content_hash(&a->installed);
+    }
+    apply_discard(a);
+    return FOLLOW_ON_OK;
+}
+
+/* ---- inspecting -------------------------------------------------------------------------------------------------------- */
+
+static void watch(struct monitor *m, const char *path, const char *name)
+{
+    int err = monitor_add(m, path, name);
+    if (err == -ETOOMANYREFS) {
+        say_cannot("watch", path, err);
+    }
+    if (err && (err != -ENOENT || name)) { /* the parent's watch reports a missing file's return */
+        monitor_look_again(m);
+    }
+}
+
+void apply_settle(struct apply *a)
+{
+    if (clock_boot_ms() < a->settled_ms) {
+        signals_sleep(a->settled_ms);
+        note_rewritten_files(a);
+    }
+}
+
+enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause)
+{
+    if (!a->o->to) {
+        return FOLLOW_ON_SAME;
+    }
+    char *parent = files_parent(a->target.path);
+    watch(m, parent, files_base_name(a->target.path));
+    monitor_add_mounts(m, a->target.path);
+    free(parent);
+    int err = 0;
+    for (size_t i = 0; i < a->installed.count && !err; i++) {
+        const struct content_entry *e = &a->installed.entries[i];
+        char *path = xasprintf("%s%s", a->target.path, e->path);
+        if (i == 0 || S_ISDIR(e->mode)) {
+            watch(m, path, NULL);
+        }
+        err = e->is_rewritten ? 0 : compare(e, path);
+        if (err == -ESTALE || err == -ENOENT) {
+            buf_printf(cause, "%s was %s on this host", path,
+                       err == -ENOENT ? "removed" : "changed");
+        } else if (err) {
+            buf_printf(cause, "cannot read %s: %s", path, say_reason(err));
+        }
+        free(path);
+    }
+    if (!err) {
+        return FOLLOW_ON_SAME;
+    }
+    a->loaded = 0;
+    buf_append_str(cause, "; SIGHUP or the next version replaces it");
+    return FOLLOW_ON_CHANGED;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_INSTALL_CONTENT_H
+#define CTL_INSTALL_CONTENT_H
+
+/* A file, or a directory with all below it, in memory. Links are replaced by what they lead to. */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/buf.h"
+
+struct monitor;
+
+struct content_entry {
+    char *path;   /* "" for the top, else "/a/b" */
+    char *origin; /* the path that it was read from; NULL: none */
+    mode_t mode;
+    mode_t allowed; /* the permissions that a copy may have */
+    gid_t group;
+    struct buf bytes;
+    bool is_rewritten; /* of an installed file: by the service, at its reload */
+};
+
+/* Each directory precedes its entries, which are sorted by name. All zero: nothing. */
+struct content {
+    struct content_entry *entries;
+    size_t count;
+    size_t bytes;
+    struct buf skipped; /* the paths of unreadable instances, each with its NUL */
+};
+
+/* Reads the stored bytes from a mount, which are what other hosts read (files_open_stored). Adds watches for all that it read,
+ * also if it fails. A directory that is empty only for lack of a server is an error. So is an unreadable entry, unless
+ * all visible entries beside it are ephemeral: that is a list of instances, which one host must not freeze. */
+int content_read_watched(struct content *out, const char *path, struct monitor *m);
+/* Reads a local file or directory. */
+int content_read(struct content *out, const char *path);
+/* Narrows allowed to what the mount and the ensemble let a user read: the mode shows neither the directories above a file nor
+ * its ACL. Costs a round trip per entry. What is unknown becomes private. */
+void content_restrict(struct content *c);
+/* Makes a file of the bytes. Every user may read it only if that holds for all of source. */
+void content_derive(struct content *out, struct buf *take_bytes, const struct content *source);
+void content_free(struct content *c);
+
+bool content_is_directory(const struct content *c);
+/* Covers names and bytes, and no modes: those differ between mounts. */
+uint64_t content_hash(const struct content *c);
+bool content_equals(const struct content *a, const struct content *b);
+/* Whether an entry of a directory's copy is readable by others, although its source is not. Both must be equal. */
+bool content_is_wider(const struct content *copy, const struct content *source);
+
+#endif

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/install/copy.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+
+enum { REMOVE_DEPTH_MAX = 128 };
+
+static mode_t requested_mode(const struct copy_access *access, const struct content_entry *e)
+{
+    mode_t mode = (mode_t)access->mode;
+    return S_ISDIR(e->mode) ? mode | (mode & 0444) >> 2 | S_IRWXU : mode;
+}
+
+static int set_owner(int fd, uid_t user, gid_t group, const struct copy_access *access)
+{
+    if (access->user != (uid_t)-1) {
+        user = access->user;
+    }
+    if (access->group != (gid_t)-1) {
+        group = access->group;
+    }
+    if (fchown(fd, user, group) == 0) {
+        return 0;
+    }
+    /* EINVAL: the id is not mapped in this user namespace. */
+    return errno == EPERM || errno == EINVAL ? -CTL_EOWNER : -errno;
+}
+
+static int copy_attributes(int fd, const char *like)
+{
+    static const char *const attributes[] = { "system.posix_acl_access", "security.selinux" };
+    char value[XATTR_SIZE_MAX];
+    fremovexattr(fd, attributes[0]); /* inherited from the directory */
+    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
+        ssize_t len = getxattr(like, attributes[i], value, sizeof(value));
+        if (len > 0 && fsetxattr(fd, attributes[i], value, (size_t)len, 0) != 0 &&
+            errno != EOPNOTSUPP) {
+            return -errno;
+        }
+    }
+    return 0;
+}
+
+/* A group that the user has chosen keeps its permissions. That of a set-gid directory keeps them only if the source's mode lets a
+ * group read, and the user has closed the file to others. */
+static mode_t kept_mode(const struct content_entry *e, const struct stat *like, gid_t inherited)
+{
+    mode_t mode = like->st_mode & 07777;
+    bool has_default_group =
+        like->st_gid == getegid() ||
+        (like->st_gid == inherited && ((mode & S_IROTH) || !(e->mode & S_IRGRP)));
+    if (e->path[0] || S_ISDIR(e->mode)) {
+        mode &= e->allowed | ~(mode_t)(has_default_group ? S_IRWXG | S_IRWXO : S_IRWXO);
+    }
+    return S_ISDIR(e->mode) ? mode | S_IRWXU : mode;
+}
+
+/* Also gives the file the source's group, if that has permissions which others lack. A file whose source all may read keeps
+ * the group of a set-gid directory. */
+static mode_t first_mode(int fd, const struct content_entry *e, gid_t inherited)
+{
+    mode_t mask = umask(0);
+    umask(mask);
+    mode_t mode = (e->allowed & ~mask) | (S_ISDIR(e->mode) ? S_IRWXU : S_IRUSR);
+    mode_t of_group_only = mode & S_IRWXG & ~(mode << 3);
+    bool keeps_group = inherited != getegid() && !(of_group_only & ~(e->allowed << 3));
+    if (of_group_only && !keeps_group && fchown(fd, (uid_t)-1, e->group) != 0) {
+        mode &= ~of_group_only;
+    }
+    return mode;
+}
+
+static int set_permissions(int fd, const struct content_entry *e, const char *like,
+                           const struct copy_access *access)
+{
+    struct stat st;
+    mode_t mode;
+    int err;
+    struct stat created;
+    if (fstat(fd, &created) != 0) {
+        return -errno;
+    }
+    if (stat(like, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode)) {
+        mode = access->mode >= 0 ? requested_mode(access, e) : kept_mode(e, &st, created.st_gid);
+        mode |= S_ISDIR(e->mode) ? st.st_mode & S_ISGID : 0;
+        err = set_owner(fd, st.st_uid, st.st_gid, access);
+        if (!err) {
+            err = copy_attributes(fd, like);
+        }
+    } else {
+        mode = access->mode >= 0 ? requested_mode(access, e) : first_mode(fd, e, created.st_gid);
+        err = set_owner(fd, (uid_t)-1, (gid_t)-1, access);
+    }
+    if (fstat(fd, &st) == 0 && st.st_gid == created.st_gid) {
+        mode |= created.st_mode & S_ISGID; /* a directory passes the volume's group on */
+    }
+    return !err && fchmod(fd, mode) != 0 ? -errno : err;
+}
+
+static int write_entry(const struct content_entry *e, const char *path, const char *like,
+                       const struct copy_access *access)
+{
+    int fd = -1;
+    if (!S_ISDIR(e->mode)) {
+        fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    } else if (mkdir(path, 0700) == 0) {
+        fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    }
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = files_write(fd, buf_head(&e->bytes), buf_readable(&e->bytes));
+    if (!err && like) {
+        err = set_permissions(fd, e, like, access);
+    }
+    if (!err && like && fsync(fd) != 0) {
+        err = -errno;
+    }
+    return close(fd) != 0 && !err ? -errno : err;
+}
+
+int copy_write(const struct content *c, const char *path, const char *like,
+               const struct copy_access *access)
+{
+    int err = 0;
+    for (size_t i = 0; i < c->count && !err; i++) {
+        char *to = xasprintf("%s%s", path, c->entries[i].path);
+        char *counterpart = like ? xasprintf("%s%s", like, c->entries[i].path) : NULL;
+        err = write_entry(&c->entries[i], to, counterpart, access);
+        free(counterpart);
+        free(to);
+    }
+    return err;
+}
+
+int copy_write_private(const struct content *c, const char *path)
+{
+    return copy_write(c, path, NULL, NULL);
+}
+
+bool copy_has_access(const struct content *c, const char *path, const struct copy_access *access)
+{
+    bool has = true;
+    for (size_t i = 0; i < c->count && has; i++) {
+        struct stat st;
+        char *file = xasprintf("%s%s", path, c->entries[i].path);
+        has = stat(file, &st) == 0 &&
+              (access->mode < 0 || (st.st_mode & 0777) == requested_mode(access, &c->entries[i])) &&
+              (access->user == (uid_t)-1 || st.st_uid == access->user) &&
+              (access->group == (gid_t)-1 || st.st_gid == access->group);
+        free(file);
+    }
+    return has;
+}
+
+static int remove_at(int parent, const char *name, int depth)
+{
+    if (unlinkat(parent, name, 0) == 0 || errno == ENOENT) {
+        return 0;
+    }
+    if (errno != EISDIR) {
+        return -errno;
+    }
+    if (unlinkat(parent, name, AT_REMOVEDIR) == 0) {
+        return 0;
+    }
+    if (errno != ENOTEMPTY || depth == REMOVE_DEPTH_MAX) { /* a mount point gives EBUSY */
+        return -errno;
+    }
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+    if (!dir) {
+        int err = -errno;
+        files_close(fd);
+        return err;
+    }
+    int err = 0;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
+            int result = remove_at(fd, e->d_name, depth + 1);
+            err = result ? result : err;
+        }
+    }
+    closedir(dir);
+    return !err && unlinkat(parent, name, AT_REMOVEDIR) != 0 ? -errno : err;
+}
+
+int copy_remove(const char *path)
+{
+    return remove_at(AT_FDCWD, path, 0);
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_INSTALL_NOTICE_H
+#define CTL_INSTALL_NOTICE_H
+
+/*
+ * Tells the other followers of a target on this host what this one is doing. A notice is a shared lock on one byte of the target's
+ * directory. So it needs no file, ends with its process, and is seen by every user and container that has the directory.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Any other subject is the content_hash of a version that the follower has rejected. */
+enum { NOTICE_CLAIMED = 1, NOTICE_RELOADING };
+
+/* Returns the descriptor that keeps the notice, or -errno. */
+int notice_post(const char *target, uint64_t subject);
+/* The same, but -CTL_ELOCKED if another follower has posted it too. Two that post at once can both get that. */
+int notice_post_alone(const char *target, uint64_t subject);
+/* Ends the notice, if *fd has one, and sets *fd to -1. */
+void notice_withdraw(int *fd);
+/* False if that is unknown. */
+bool notice_exists(const char *target, uint64_t subject);
+
+#endif

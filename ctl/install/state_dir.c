@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/install/state_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/core/words.h"
+#include "ctl/install/copy.h"
+
+static const char of_root[] = "/var/lib/zkfsctl";
+
+bool state_dir_is_temporary(void)
+{
+    return geteuid() != 0;
+}
+
+static char *name_state_dir(void)
+{
+    return state_dir_is_temporary() ? xasprintf("/var/tmp/zkfsctl-%u", geteuid())
+                                    : xstrdup(of_root);
+}
+
+static int check_private(const char *dir)
+{
+    struct stat st;
+    if (lstat(dir, &st) != 0) {
+        return -errno;
+    }
+    return S_ISDIR(st.st_mode) && st.st_uid == geteuid() && !(st.st_mode & 077) ? 0 : -EACCES;
+}
+
+/* Names the target's directory by its inode, so that a new directory of the same path does not inherit a previous file. NULL: it is
+ * on another file system. */
+static char *name_place(const char *dir, const char *work)
+{
+    struct statx own;
+    struct statx var;
+    char *parent = files_parent(work);
+    char *above = files_parent(dir);
+    bool is_near = statx(AT_FDCWD, parent, 0, STATX_INO | STATX_BTIME, &own) == 0 &&
+                   statx(AT_FDCWD, above, 0, 0, &var) == 0 &&
+                   own.stx_dev_major == var.stx_dev_major && own.stx_dev_minor == var.stx_dev_minor;
+    free(above);
+    free(parent);
+    if (!is_near) {
+        return NULL;
+    }
+    const char *name = files_base_name(work);
+    const uint64_t inode[] = { own.stx_ino, (uint64_t)own.stx_btime.tv_sec, own.stx_btime.tv_nsec };
+    uint64_t hash = words_hash(WORDS_HASH_START, inode, sizeof(inode));
+    return xasprintf("%s/%016" PRIx64 "%.200s", dir, words_hash(hash, name, strlen(name)), name);
+}
+
+char *state_dir_move_in(const char *work)
+{
+    enum { ATTEMPTS_MAX = 5 }; /* another follower may prune the directory */
+    char *dir = name_state_dir();
+    char *place = name_place(dir, work);
+    int err = -ENOENT;
+    for (int i = 0; place && i < ATTEMPTS_MAX && err == -ENOENT; i++) {
+        err = mkdir(dir, 0700) == 0 || errno == EEXIST ? check_private(dir) : -errno;
+        if (!err && renameat2(AT_FDCWD, work, AT_FDCWD, place, RENAME_NOREPLACE) != 0) {
+            err = -errno;
+        }
+    }
+    free(dir);
+    if (err) {
+        free(place);
+        return NULL;
+    }
+    return place;
+}
+
+void state_dir_move_out(const char *work)
+{
+    char *dir = name_state_dir();
+    char *place = check_private(dir) == 0 ? name_place(dir, work) : NULL;
+    if (place && rename(place, work) != 0 && (errno == ENOTEMPTY || errno == EEXIST)) {
+        (void)copy_remove(place);
+    }
+    free(place);
+    free(dir);
+}
+
+void state_dir_prune(void)
+{
+    if (!state_dir_is_temporary()) { /* in /var/tmp, another user could then take the name */
+        rmdir(of_root);
+    }
+}

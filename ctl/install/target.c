@@ -1,0 +1,628 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/install/target.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/assert.h"
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/install/notice.h"
+#include "ctl/install/old_copy.h"
+#include "ctl/install/state_dir.h"
+
+/* ---- names ------------------------------------------------------------------------------------------------------------- */
+
+static const char prefix[] = ".zkfsctl-";
+
+static char *sibling(const struct target *t, const char *role, const char *suffix)
+{
+    const char *name = files_base_name(t->path);
+    return xasprintf("%.*s%s%s.%s%s", (int)(name - t->path), t->path, prefix, role, name, suffix);
+}
+
+static char *copy_name(const struct target *t, int letter)
+{
+    return sibling(t, (char[]){ (char)letter, '\0' }, "");
+}
+
+static bool exists(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0;
+}
+
+/* The letter of the copy that the link names; 0 if zkfsctl has not made the link. */
+static char letter_of(const char *link)
+{
+    char text[PATH_MAX] = "";
+    if (readlink(link, text, sizeof(text) - 1) < 0 || strncmp(text, prefix, strlen(prefix)) != 0) {
+        return 0;
+    }
+    return text[strlen(prefix)];
+}
+
+/* NULL if every name is taken. */
+static char *find_free_copy_name(const struct target *t)
+{
+    for (int letter = 'a'; letter <= 'z'; letter++) {
+        char *name = copy_name(t, letter);
+        if (!exists(name) && letter != letter_of(t->path) && letter != letter_of(t->previous)) {
+            return name;
+        }
+        free(name);
+    }
+    return NULL;
+}
+
+static void free_work_paths(struct target *t)
+{
+    free(t->work);
+    free(t->candidate);
+    free(t->previous);
+    free(t->unverified);
+    free(t->copies);
+    free(t->candidate_copy);
+    free(t->previous_copy);
+    free(t->source);
+}
+
+static void set_work_paths(struct target *t, char *take_work)
+{
+    zk_assert(!t->staged);
+    free_work_paths(t);
+    t->work = take_work;
+    t->candidate = xasprintf("%s/new", t->work);
+    t->previous = xasprintf("%s/old", t->work);
+    t->unverified = xasprintf("%s/unverified", t->work);
+    t->copies = xasprintf("%s/copies", t->work);
+    t->candidate_copy = xasprintf("%s/new", t->copies);
+    t->previous_copy = xasprintf("%s/old", t->copies);
+    t->source = xasprintf("%s/source", t->copies);
+}
+
+void target_init(struct target *t, const char *path, const struct copy_access *access,
+                 bool has_reload)
+{
+    char *real = letter_of(path) ? NULL : realpath(path, NULL);
+    *t = (struct target){ .path = real ? real : xstrdup(path),
+                          .access = access,
+                          .has_reload = has_reload,
+                          .claim = -1,
+                          .notice = -1 };
+    t->work_beside = sibling(t, "work", "~");
+    t->unverified_beside = sibling(t, "unverified", "~");
+    t->provisional = sibling(t, "once", "~");
+    set_work_paths(t, xstrdup(t->work_beside));
+}
+
+void target_fini(struct target *t)
+{
+    target_release(t);
+    free_work_paths(t);
+    free(t->path);
+    free(t->work_beside);
+    free(t->unverified_beside);
+    free(t->provisional);
+}
+
+bool target_exists(const struct target *t)
+{
+    return exists(t->path);
+}
+
+bool target_has(const struct target *t, const struct content *c, struct content *installed)
+{
+    struct content local;
+    if (content_read(&local, t->path) != 0 || !content_equals(&local, c) ||
+        (t->access->mode < 0 && content_is_wider(&local, c)) ||
+        !copy_has_access(c, t->path, t->access) || exists(t->unverified) ||
+        exists(t->unverified_beside)) {
+        content_free(&local);
+        return false;
+    }
+    content_free(installed);
+    *installed = local;
+    return true;
+}
+
+/* ---- the working directory --------------------------------------------------------------------------------------------- */
+
+/* A service that loads every name must be able to read it. */
+static int create_marker(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (fd < 0) {
+        return errno == EEXIST ? 0 : -errno;
+    }
+    fchmod(fd, 0644);
+    close(fd);
+    return 0;
+}
+
+static int make_copies_directory(const struct target *t)
+{
+    return mkdir(t->copies, 0700) == 0 || errno == EEXIST ? 0 : -errno;
+}
+
+/* Frees the name. A directory is first moved out of sight, where whatever cannot be removed exposes and blocks nothing. One that is
+ * in use stays there too. */
+static void discard(const struct target *t, const char *path)
+{
+    if (unlink(path) == 0 || errno == ENOENT) {
+        return;
+    }
+    char *aside = xasprintf("%s/XXXXXX", t->copies);
+    const char *place = path;
+    if (make_copies_directory(t) == 0 && mkdtemp(aside)) {
+        if (rename(path, aside) == 0) {
+            place = aside;
+        } else {
+            rmdir(aside);
+        }
+    }
+    int err = place == aside && old_copy_is_in_use(place) ? 0 : copy_remove(place);
+    if (err) {
+        say_cannot("remove the old copy", place, err);
+    }
+    free(aside);
+}
+
+/* A program resolves its directory once, so an old copy that is in use keeps its name, unless that exposes a file. A command line
+ * does not show which copy a script has resolved, so it counts only until the next install. */
+static bool may_stay(const struct target *t, const char *copy, bool is_latest)
+{
+    return exists(copy) &&
+           (old_copy_is_in_use(copy) || (is_latest && old_copy_is_named(copy, t->path))) &&
+           !old_copy_exposes(copy, t->path);
+}
+
+static void discard_unused_copies(const struct target *t, bool are_latest)
+{
+    enum { STAYING_MAX = 20 }; /* the other letters are for the next versions */
+    char installed = letter_of(t->path);
+    char previous = letter_of(t->previous);
+    int staying = 0;
+    for (int letter = 'a'; letter <= 'z'; letter++) {
+        if (letter != installed && letter != previous) {
+            char *name = copy_name(t, letter);
+            if (staying < STAYING_MAX && may_stay(t, name, are_latest)) {
+                staying++;
+            } else {
+                discard(t, name);
+            }
+            free(name);
+        }
+    }
+    if (!previous) {
+        discard(t, t->previous_copy);
+    }
+}
+
+/* Another attempt at what discard has left. */
+static void remove_leftovers(const struct target *t)
+{
+    DIR *dir = opendir(t->copies);
+    if (!dir) {
+        return;
+    }
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        char *path = xasprintf("%s/%s", t->copies, e->d_name);
+        bool is_previous = strcmp(path, t->previous_copy) == 0 && exists(t->previous);
+        if (e->d_name[0] != '.' && !is_previous && !old_copy_is_in_use(path)) {
+            (void)copy_remove(path);
+        }
+        free(path);
+    }
+    closedir(dir);
+    rmdir(t->copies);
+}
+
+/* A process that held the lock may have removed the directory meanwhile: -ESTALE. */
+static int lock_work(struct target *t)
+{
+    struct stat st;
+    if (mkdir(t->work, 0755) != 0 && errno != EEXIST) {
+        return -errno;
+    }
+    int fd = open(t->work, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? -ESTALE : -errno;
+    }
+    int err = signals_flock(fd, LOCK_EX, 0);
+    if (err == -EBADF || err == -ENOLCK || err == -EOPNOTSUPP) {
+        err = 0; /* NFS locks no directory */
+    }
+    if (!err && fstat(fd, &st) == 0 && st.st_nlink == 0) {
+        err = -ESTALE;
+    }
+    if (err) {
+        close(fd);
+        return err;
+    }
+    t->claim = fd;
+    return 0;
+}
+
+static bool is_work_beside(const struct target *t)
+{
+    return strcmp(t->work, t->work_beside) == 0;
+}
+
+/* Only the notice excludes other followers from a working directory that they do not see. */
+static void move_work_away(struct target *t)
+{
+    char *place = t->notice >= 0 && is_work_beside(t) ? state_dir_move_in(t->work) : NULL;
+    if (place) {
+        set_work_paths(t, place);
+    }
+}
+
+int target_claim(struct target *t)
+{
+    enum { ATTEMPTS_MAX = 10 };
+    if (t->claim >= 0 && exists(t->work)) {
+        return 0;
+    }
+    target_release(t);
+    char *parent = files_parent(t->path);
+    bool is_covered = files_check_mount(parent) == 0;
+    free(parent);
+    if (is_covered) {
+        return -EPERM; /* a mount has covered it since the start, and all hosts share that file */
+    }
+    t->notice = notice_post_alone(t->path, NOTICE_CLAIMED);
+    if (t->notice >= 0) {
+        state_dir_move_out(t->work);
+    }
+    int err = t->notice == -CTL_ELOCKED ? t->notice : -ESTALE;
+    for (int i = 0; i < ATTEMPTS_MAX && err == -ESTALE; i++) {
+        err = lock_work(t);
+    }
+    if (err) {
+        notice_withdraw(&t->notice);
+        return err;
+    }
+    (void)rename(t->unverified_beside, t->unverified);
+    /* A service that tolerates a directory's copies tolerates one more directory. */
+    if (!letter_of(t->path) && (t->has_reload || exists(t->path))) {
+        move_work_away(t);
+    }
+    return 0;
+}
+
+static void remove_work(const struct target *t)
+{
+    if (!exists(t->previous) && exists(t->unverified)) {
+        if (create_marker(t->unverified_beside) == 0) {
+            unlink(t->unverified);
+        }
+        rmdir(t->copies);
+    }
+    rmdir(t->work);
+}
+
+void target_clear_directory(struct target *t)
+{
+    if (is_work_beside(t) && t->notice >= 0 && !letter_of(t->path) && !exists(t->previous)) {
+        remove_work(t);
+    }
+}
+
+bool target_has_fallback(const struct target *t)
+{
+    return t->claim >= 0 && exists(t->previous) && !exists(t->unverified);
+}
+
+/* No follower may ever come to remove a fallback, so it must not stay beside the target. */
+static void store_fallback(struct target *t)
+{
+    if (!letter_of(t->previous) || !state_dir_is_temporary()) {
+        move_work_away(t);
+    }
+    if (is_work_beside(t)) {
+        unlink(t->previous);
+    }
+}
+
+void target_release(struct target *t)
+{
+    if (t->claim < 0) {
+        return;
+    }
+    t->staged = NULL;
+    unlink(t->candidate);
+    discard(t, t->candidate_copy);
+    discard(t, t->source);
+    if (target_has_fallback(t)) {
+        store_fallback(t);
+    }
+    discard_unused_copies(t, true);
+    remove_leftovers(t);
+    remove_work(t);
+    state_dir_prune();
+    set_work_paths(t, xstrdup(t->work_beside));
+    close(t->claim);
+    t->claim = -1;
+    notice_withdraw(&t->notice);
+}
+
+/* Moves a sibling to its place in the working directory, or with NULL removes it. */
+static void adopt(const struct target *t, const char *role, const char *place)
+{
+    char *path = sibling(t, role, "");
+    if (place) {
+        (void)rename(path, place);
+    } else {
+        discard(t, path);
+    }
+    free(path);
+}
+
+bool target_recover(struct target *t)
+{
+    zk_assert(t->claim >= 0);
+    adopt(t, "unverified", t->unverified);
+    adopt(t, "old", t->previous);
+    adopt(t, "new", NULL);
+    adopt(t, "source", NULL);
+    return exists(t->previous) && !target_has_fallback(t);
+}
+
+/* ---- the candidate ----------------------------------------------------------------------------------------------------- */
+
+int target_copy_source(struct target *t, const struct content *c)
+{
+    zk_assert(t->claim >= 0);
+    discard(t, t->source);
+    int err = make_copies_directory(t);
+    return err ? err : copy_write_private(c, t->source);
+}
+
+static bool has_entries(const char *path)
+{
+    int count = 0;
+    DIR *dir = opendir(path);
+    while (dir && count <= 2 && readdir(dir)) {
+        count++;
+    }
+    if (dir) {
+        closedir(dir);
+    }
+    return count > 2;
+}
+
+static int check_replaceable(const struct target *t, bool is_directory)
+{
+    struct statx st;
+    if (statx(AT_FDCWD, t->path, 0, STATX_TYPE, &st) != 0) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    if (!is_directory && !S_ISREG(st.stx_mode)) {
+        return S_ISDIR(st.stx_mode) ? -EISDIR : -EINVAL;
+    }
+    if (is_directory && !S_ISDIR(st.stx_mode)) {
+        return -ENOTDIR;
+    }
+    if (letter_of(t->path)) {
+        return 0;
+    }
+    if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) {
+        return -CTL_EMOUNTPOINT;
+    }
+    return is_directory && has_entries(t->path) ? -ENOTEMPTY : 0;
+}
+
+int target_stage(struct target *t, const struct content *c)
+{
+    zk_assert(t->claim >= 0);
+    t->staged = content_is_directory(c) ? t->candidate_copy : t->candidate;
+    discard(t, t->staged);
+    int err = check_replaceable(t, content_is_directory(c));
+    if (!err && content_is_directory(c)) {
+        err = make_copies_directory(t);
+    }
+    return err ? err : copy_write(c, t->staged, t->path, t->access);
+}
+
+int target_show(struct target *t, char **path)
+{
+    zk_assert(t->staged);
+    char *name = t->staged == t->candidate ? sibling(t, "new", "") : find_free_copy_name(t);
+    if (!name) {
+        return -EEXIST;
+    }
+    if (rename(t->staged, name) != 0) {
+        int err = -errno;
+        free(name);
+        return err;
+    }
+    *path = name;
+    return 0;
+}
+
+int target_hide(struct target *t, char *take_path)
+{
+    int err = rename(take_path, t->staged) == 0 ? 0 : -errno;
+    discard(t, take_path);
+    free(take_path);
+    return err;
+}
+
+/* ---- install and rollback ---------------------------------------------------------------------------------------------- */
+
+/* Puts a directory's candidate in its final place, and makes the link to it the candidate. */
+static int link_candidate(struct target *t)
+{
+    char *copy = NULL;
+    int err = target_show(t, &copy);
+    unlink(t->candidate);
+    if (!err && symlink(files_base_name(copy), t->candidate) != 0) {
+        err = -errno;
+    }
+    free(copy);
+    /* An empty directory, made to choose the mode and the owner, gives way to the link. */
+    if (!err && rmdir(t->path) != 0 && errno != ENOENT && errno != ENOTDIR) {
+        err = -errno;
+    }
+    return err;
+}
+
+/* For a file that fs.protected_hardlinks or the file system does not let this user link. */
+static int copy_previous(const struct target *t)
+{
+    struct content c;
+    int err = content_read(&c, t->path);
+    discard(t, t->previous_copy);
+    if (!err) {
+        err = make_copies_directory(t);
+    }
+    if (!err) {
+        err = copy_write(&c, t->previous_copy, t->path, t->access);
+    }
+    if (!err && rename(t->previous_copy, t->previous) != 0) {
+        err = -errno;
+    }
+    content_free(&c);
+    return err;
+}
+
+static int keep_previous(const struct target *t)
+{
+    /* After a rollback that failed, the earlier link is still the last good file. */
+    if (link(t->path, t->previous) == 0 || errno == ENOENT || errno == EEXIST) {
+        return 0;
+    }
+    return errno == EPERM && t->staged == t->candidate ? copy_previous(t) : -errno;
+}
+
+/* Moves the copy that the previous link names into the working directory, or back. */
+static int move_previous_copy(const struct target *t, bool is_hidden)
+{
+    char letter = letter_of(t->previous);
+    if (!letter) {
+        return 0;
+    }
+    char *name = copy_name(t, letter);
+    int result = !is_hidden                ? rename(t->previous_copy, name)
+                 : may_stay(t, name, true) ? 0
+                                           : rename(name, t->previous_copy);
+    int err = result == 0 || errno == ENOENT ? 0 : -errno;
+    free(name);
+    return err;
+}
+
+static int replace(struct target *t)
+{
+    bool had_previous = exists(t->previous);
+    int err = t->staged == t->candidate_copy ? link_candidate(t) : 0;
+    if (!err) {
+        err = keep_previous(t);
+    }
+    if (!err && rename(t->candidate, t->path) != 0) {
+        err = -errno;
+    }
+    if (err && !had_previous) {
+        unlink(t->previous);
+    }
+    /* Before Linux 5.8, statx does not tell a mount point. */
+    return err == -EXDEV || err == -EBUSY ? -CTL_EMOUNTPOINT : err;
+}
+
+int target_install(struct target *t, bool keeps_fallback)
+{
+    zk_assert(t->staged);
+    if (!keeps_fallback && target_has_fallback(t)) {
+        unlink(t->previous);
+    }
+    discard_unused_copies(t, false);
+    bool was_verified = !exists(t->unverified);
+    int err = create_marker(t->unverified);
+    if (err) {
+        return err;
+    }
+    err = replace(t);
+    t->staged = NULL;
+    if (!err) {
+        (void)move_previous_copy(t, true); /* or else it stays in sight until the verification */
+    } else if (was_verified) {
+        unlink(t->unverified);
+    }
+    return err;
+}
+
+int target_restore(struct target *t)
+{
+    zk_assert(t->claim >= 0);
+    int err = move_previous_copy(t, false);
+    if (err) {
+        return err;
+    }
+    if (rename(t->previous, t->path) != 0) {
+        return -errno;
+    }
+    unlink(t->previous); /* rename keeps both names of one file */
+    discard_unused_copies(t, true);
+    return 0;
+}
+
+void target_confirm(struct target *t, bool keeps_fallback)
+{
+    zk_assert(t->claim >= 0);
+    if (!keeps_fallback) {
+        unlink(t->previous);
+    }
+    unlink(t->unverified);
+    unlink(t->unverified_beside);
+    discard_unused_copies(t, true);
+}
+
+/* ---- provisional installs ---------------------------------------------------------------------------------------------- */
+
+static const char provisional_attribute[] = "user.zkfsctl.once";
+
+/* The owner too needs write permission for an attribute. */
+static bool change_attribute(const char *path, bool is_set)
+{
+    struct stat st;
+    bool is_read_only = geteuid() != 0 && stat(path, &st) == 0 && !(st.st_mode & S_IWUSR) &&
+                        chmod(path, st.st_mode | S_IWUSR) == 0;
+    int result = is_set ? setxattr(path, provisional_attribute, "1", 1, 0)
+                        : removexattr(path, provisional_attribute);
+    if (is_read_only) {
+        chmod(path, st.st_mode);
+    }
+    return result == 0;
+}
+
+void target_mark_provisional(struct target *t, bool may_add_file)
+{
+    zk_assert(t->staged);
+    if (!change_attribute(t->staged, true) && may_add_file) {
+        (void)create_marker(t->provisional);
+    }
+}
+
+bool target_is_provisional(const struct target *t)
+{
+    return getxattr(t->path, provisional_attribute, NULL, 0) > 0 || exists(t->provisional);
+}
+
+void target_unmark_provisional(struct target *t)
+{
+    if (target_is_provisional(t) && unlink(t->provisional) != 0) {
+        (void)change_attribute(t->path, false); /* or else each start verifies it */
+    }
+}

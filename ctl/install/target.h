@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CTL_INSTALL_TARGET_H
+#define CTL_INSTALL_TARGET_H
+
+/*
+ * The local file or directory that follow installs. A service may load every name beside it that has its suffix, hidden names
+ * too. So the working files lie without a suffix in .zkfsctl-work.NAME~, from which a later start learns what a crash interrupted:
+ *
+ *      new             the candidate; for a directory, the link to it
+ *      old             a hard link of the previous file or link, from the install until the verification or the rollback
+ *      unverified      exists from the install until a reload and its verification have succeeded
+ *      copies/         private: the directories "new" and "old", the "source" that --render reads, and what is in use or cannot be removed
+ *
+ * Some services load every name, and fail at a directory. So this one is moved away where that is possible (state_dir.h). Otherwise
+ * there are only these beside the target:
+ *
+ *      .zkfsctl-a.NAME, -b, ...  the copy of a directory to which NAME is a symbolic link, old ones in use, and a candidate during its check
+ *      .zkfsctl-new.NAME         a file's candidate during its check
+ *      .zkfsctl-unverified.NAME~ the marker, if the working directory would have nothing else
+ *      .zkfsctl-once.NAME~       marks a provisional install, on a file system without user attributes
+ *
+ * An install is provisional if --once has made it without a verification. A later follower then verifies it. "old" without
+ * "unverified" is the fallback, which that follower restores after a failure.
+ *
+ * A process changes these files only between target_claim and target_release.
+ */
+#include <stdbool.h>
+
+#include "ctl/install/content.h"
+#include "ctl/install/copy.h"
+
+struct target {
+    char *path;
+    const struct copy_access *access;
+    bool has_reload;
+    char *work_beside, *unverified_beside, *provisional;
+    /* A claim and its release can change these. */
+    char *work, *candidate, *previous, *unverified;
+    char *copies, *candidate_copy, *previous_copy, *source;
+    int claim;          /* the locked working directory; -1: none */
+    int notice;         /* NOTICE_CLAIMED; negative: none */
+    const char *staged; /* candidate or candidate_copy; NULL: none */
+};
+
+/* A symbolic link that zkfsctl has not made is resolved. Keeps the pointer to access. */
+void target_init(struct target *t, const char *path, const struct copy_access *access,
+                 bool has_reload);
+void target_fini(struct target *t);
+
+bool target_exists(const struct target *t);
+/* Whether exactly this is installed, with its permissions, and has been verified. If so, installed gets what was read. */
+bool target_has(const struct target *t, const struct content *c, struct content *installed);
+
+/* Creates and locks the working directory, unless it is claimed already. -CTL_ELOCKED: another follower has it. */
+int target_claim(struct target *t);
+/* Removes a working directory beside a file before its reload, unless a rollback needs that. */
+void target_clear_directory(struct target *t);
+/* Removes what a later start does not need. Does nothing without a claim. */
+void target_release(struct target *t);
+
+/* Takes over the working files that 0.2.0 kept beside the target. Returns whether the previous file awaits target_restore. */
+bool target_recover(struct target *t);
+
+/* Writes the private copy at t->source. */
+int target_copy_source(struct target *t, const struct content *c);
+/* Writes the candidate. A file does not replace a directory (-EISDIR), nor a directory a file (-ENOTDIR) or a directory with
+ * entries that zkfsctl has not made (-ENOTEMPTY). Nothing replaces a mount point (-CTL_EMOUNTPOINT). */
+int target_stage(struct target *t, const struct content *c);
+/* Moves the candidate beside the target, where a check finds what it includes. The caller passes *path to target_hide. */
+int target_show(struct target *t, char **path);
+/* Moves it back, as the check has left it. */
+int target_hide(struct target *t, char *take_path);
+/* Renames the candidate into place. With keeps_fallback, a rollback restores the fallback if there is one. */
+int target_install(struct target *t, bool keeps_fallback);
+/* Renames the previous file back: -ENOENT if there was none. */
+int target_restore(struct target *t);
+/* Records that the install is finished. The previous file is removed, or becomes the fallback. */
+void target_confirm(struct target *t, bool keeps_fallback);
+
+/* Marks the candidate. A file system without user attributes needs may_add_file. */
+void target_mark_provisional(struct target *t, bool may_add_file);
+bool target_is_provisional(const struct target *t);
+void target_unmark_provisional(struct target *t);
+/* False without a claim. */
+bool target_has_fallback(const struct target *t);
+
+#endif

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/supervise/script.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+#include "ctl/base/say.h"
+#include "ctl/base/signals.h"
+#include "ctl/base/watchdog.h"
+#include "ctl/core/words.h"
+
+enum { ERROR_TAIL_BYTES = 800 };
+
+/* Appends what the pipe holds, at most its capacity. Closes it at its end. */
+static void drain(struct pollfd *pipe, struct buf *out, bool is_printed)
+{
+    enum { PIPE_BYTES = 1 << 20 };
+    if (pipe->fd < 0) {
+        return;
+    }
+    uint8_t *at = buf_reserve(out, PIPE_BYTES);
+    ssize_t count = read(pipe->fd, at, PIPE_BYTES);
+    if (count > 0) {
+        out->len += (size_t)count;
+        if (is_printed) {
+            (void)files_write(STDERR_FILENO, at, (size_t)count);
+        }
+    } else if (count == 0) {
+        close(pipe->fd);
+        pipe->fd = -1;
+    }
+}
+
+/* A daemon that the command started may still write to the pipe, and would die of SIGPIPE without a reader. */
+static void relay_rest(int fd)
+{
+    struct pollfd pipe = { .fd = fd, .events = POLLIN };
+    bool has_writer = fd >= 0 && (poll(&pipe, 1, 0) <= 0 || !(pipe.revents & POLLHUP));
+    if (has_writer && signals_fork() == 0) {
+        setpgid(0, 0);
+        dup2(fd, STDIN_FILENO);
+        close(STDOUT_FILENO);
+        if (syscall(SYS_close_range, 3, ~0U, 0) != 0) {
+            for (int i = 3; i < 1024; i++) {
+                close(i);
+            }
+        }
+        fcntl(STDIN_FILENO, F_SETFL, 0);
+        signal(SIGPIPE, SIG_IGN);
+        signals_unblock();
+        char bytes[4096];
+        for (ssize_t count; (count = read(STDIN_FILENO, bytes, sizeof(bytes))) > 0;) {
+            (void)files_write(STDERR_FILENO, bytes, (size_t)count);
+        }
+        _exit(0);
+    }
+    files_close(fd);
+}
+
+static int open_pipe(struct pollfd *reader, int *writer)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return -errno;
+    }
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    reader->fd = ends[0];
+    *writer = ends[1];
+    return 0;
+}
+
+/* pipes gets the read ends: of the collected output, and of the errors. */
+static int start_job(struct command *c, const struct script_job *job, struct pollfd pipes[2])
+{
+    char sh[] = "/bin/sh";
+    char dash_c[] = "-c";
+    char *const script[] = { sh, dash_c, (char *)job->script, NULL };
+    struct command_job command = { .kind = job->kind,
+                                   .name = job->role,
+                                   .argv = job->script ? script : job->argv,
+                                   .fds = { files_open_memory(job->input), -1, -1 },
+                                   .timeout_ms = job->timeout_ms };
+    int *fds = command.fds;
+    int err = fds[0] < 0 ? fds[0] : open_pipe(&pipes[1], &fds[2]);
+    if (!err && job->output) {
+        err = open_pipe(&pipes[0], &fds[1]);
+    } else if (!err && job->kind != COMMAND_RELOAD) {
+        fds[1] = fcntl(fds[2], F_DUPFD_CLOEXEC, 3);
+    }
+    if (!err) {
+        err = command_start(c, &command);
+    }
+    for (int i = 0; i < 3; i++) {
+        files_close(fds[i]);
+    }
+    return err;
+}
+
+/* Collects output until the wait for the command is over. Returns why it was ended, or NULL. */
+static const char *collect(struct command *c, const struct script_job *job, struct pollfd pipes[2],
+                           struct buf *errors)
+{
+    const char *cause = NULL;
+    for (bool is_waiting = true; is_waiting;) {
+        command_poll(c, pipes, 2, CTL_NEVER);
+        is_waiting = command_step(c);
+        if (job->output) {
+            drain(&pipes[0], job->output, false);
+        }
+        drain(&pipes[1], errors, job->kind == COMMAND_RELOAD);
+        if (buf_readable(errors) > ERROR_TAIL_BYTES) {
+            buf_consume(errors, buf_readable(errors) - ERROR_TAIL_BYTES);
+        }
+        if (job->output && buf_readable(job->output) > SCRIPT_OUTPUT_BYTES_MAX) {
+            cause = "printed more than 64 MiB";
+            buf_reset(job->output);
+        } else if (is_waiting && job->kind == COMMAND_HEALTH && signals_stop()) {
+            cause = "was interrupted";
+        }
+        if (cause) {
+            ending_begin(&c->ending, ENDING_BY_CALLER, clock_boot_ms());
+        }
+    }
+    return c->ending.cause == ENDING_BY_TIMEOUT ? "timed out" : cause;
+}
+
+char *script_run(const struct script_job *job, bool *has_survivor)
+{
+    struct command c;
+    struct pollfd pipes[2] = { { .fd = -1, .events = POLLIN }, { .fd = -1, .events = POLLIN } };
+    struct buf errors = BUF_EMPTY;
+    struct buf failure = BUF_EMPTY;
+    watchdog_set(CTL_NEVER);
+    int err = start_job(&c, job, pipes);
+    if (err) {
+        buf_printf(&failure, "%s cannot start: %s", job->role, say_reason(err));
+    } else {
+        const char *cause = collect(&c, job, pipes, &errors);
+        struct command_result result = command_finish(&c);
+        signals_share_keyboard(result.keyboard_signal);
+        if (cause) {
+            buf_printf(&failure, "%s %s", job->role, cause);
+        } else if (result.status != 0) {
+            buf_printf(&failure, "%s exited with status %d", job->role, result.status);
+        }
+        if (result.has_survivor) {
+            buf_append_str(&failure, ", and a process of it that cannot be killed still runs");
+        }
+        if (result.has_survivor && has_survivor) {
+            *has_survivor = true;
+        }
+    }
+    files_close(pipes[0].fd);
+    relay_rest(pipes[1].fd);
+    while (buf_readable(&errors) > 0 && errors.data[errors.len - 1] == '\n') {
+        errors.len--;
+    }
+    if (buf_readable(&failure) > 0 && buf_readable(&errors) > 0) {
+        buf_append_str(&failure, ": ");
+        words_escape(&failure, buf_head(&errors), buf_readable(&errors), WORDS_TERMINAL);
+    }
+    buf_fini(&errors);
+    return buf_readable(&failure) > 0 ? buf_take_str(&failure) : NULL;
+}
