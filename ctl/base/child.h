@@ -17,10 +17,10 @@ enum { CHILD_RUNNING = -1 };
 struct child {
     struct list link;
     pid_t pid;
-    int status;      /* as a shell reports it, or CHILD_RUNNING */
+    int status;      /* like a shell's $?, or CHILD_RUNNING */
     int tripwire[2]; /* a pipe whose closing sends SIGKILL to the group; -1: none */
     int died_of;     /* a signal; 0: none */
-    int stopped_by;  /* the signal of its last stop, until the owner clears it */
+    int stopped_by;  /* the signal of the last stop; the owner clears this */
 };
 
 /* Forks: 0 in the child, which starts as signals_fork describes, 1 in the parent, or -errno. With outlives_parent the child is
@@ -34,13 +34,13 @@ pid_t child_fork_helper(void);
 pid_t child_home_group(void);
 void child_signal_home(int number);
 
-/* Whether child_fork has started the process, and it is not yet released. */
+/* Whether child_fork has started the process, and child_release has not followed. */
 bool child_is_known(pid_t pid);
 
 /* Collects all children that have ended, orphans included, and sets their status. */
 void child_reap(void);
 
-/* Waits until the child has ended, or until the deadline. Returns whether it has. */
+/* Waits until the child has ended, or until the deadline. Returns false at the deadline. */
 bool child_wait(struct child *c, int64_t deadline_ms);
 
 /* Signals the child's process group. */
@@ -49,7 +49,7 @@ void child_signal(const struct child *c, int number);
 /* Forgets the child. Processes that it left behind keep running. */
 void child_release(struct child *c);
 
-/* Returns 0 if the program can be executed. Otherwise says why not, and returns the exit status for that. */
+/* Returns 0 if the program can be executed. Otherwise prints the cause, and returns the exit status to use. */
 int child_check_program(const char *program);
 
 #endif

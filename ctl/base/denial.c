@@ -28,7 +28,7 @@ static char *find_existing(const char *path, struct stat *st)
     return at;
 }
 
-/* An ACL takes its bits from all three classes, and umask= leaves those of the owner. */
+/* An ACL clears a permission in all three classes, whereas umask= leaves the owner's bits. */
 static bool is_denied_by_mode(const char *path, const struct stat *st)
 {
     return ((st->st_mode & S_IRUSR) && access(path, R_OK) != 0 && errno == EACCES) ||

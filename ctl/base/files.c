@@ -54,7 +54,7 @@ int files_read(int fd, struct buf *out, size_t limit)
 
 int files_read_path(const char *path, struct buf *out)
 {
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* it may be a fifo */
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* for a FIFO */
     int err = fd < 0 ? -errno : files_read(fd, out, TEXT_BYTES_MAX);
     files_close(fd);
     return err;
@@ -85,7 +85,7 @@ int files_open_stored(const char *path, int flags)
         }
         int err = check_stored(fd);
         if (err == -ENOENT || err == -ENODATA) {
-            /* The mount raises an event at the store only if the file was read before it. */
+            /* The mount raises an event at the store only for a file that was read earlier. */
             (void)!pread(fd, &byte, 1, 0);
             err = check_stored(fd);
         }
@@ -149,7 +149,7 @@ int files_check_mount(const char *path)
     if (!err && fs.f_type != FUSE_SUPER_MAGIC) {
         return -EMEDIUMTYPE;
     }
-    /* An attribute of a file that is being created would publish it empty, and a scratch file has none. */
+    /* Reading an attribute would store a new file while empty, and a scratch file has no attributes. */
     bool is_file = !err && !S_ISDIR(st.st_mode);
     if (is_file || err == -ENOENT || err == -ENOTDIR) {
         char *real = realpath(path, NULL);

@@ -2,7 +2,7 @@
 #ifndef CTL_BASE_FILES_H
 #define CTL_BASE_FILES_H
 
-/* File operations that the commands share, on a mount and beside it. -EMEDIUMTYPE says that a path is not on a zkfs mount. */
+/* File operations that the commands share, on mounts and local disks. -EMEDIUMTYPE says that a path is not on a zkfs mount. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -18,7 +18,7 @@ int files_read(int fd, struct buf *out, size_t limit);
 int files_read_path(const char *path, struct buf *out);
 /* Opens a file of a mount for reading, with these further flags, if its reads return stored bytes. The writer's host also shows
  * a file whose first contents are still being written, and scratch files. Returns the descriptor, -ENOENT if the file has no
- * znode yet, -ENODATA if its znode is empty, or another -errno. A watcher gets an event when the file is stored, unless it is a
+ * znode yet, -ENODATA if its znode is empty, or another -errno. A watcher gets an event when the file is stored, except for a
  * scratch file. */
 int files_open_stored(const char *path, int flags);
 /* Returns the descriptor of an unnamed file with these bytes (NULL: none), at offset 0; or -errno. */
@@ -43,7 +43,7 @@ bool files_is_unreadable(const char *path);
 const char *files_control_name(void);
 /* Opens DIR/.zk/NAME, or DIR/.zk/KIND/NAME. Returns the descriptor or -errno. */
 int files_open_control(const char *dir, const char *kind, const char *name, int flags);
-/* Creates a znode with the bytes through DIR/.zk/KIND/NAME. Returns the descriptor that holds it, or -errno. */
+/* Creates a znode with the bytes through DIR/.zk/KIND/NAME. Returns the descriptor that holds the znode, or -errno. */
 int files_create_znode(const char *dir, const char *kind, const char *name,
                        const struct buf *bytes);
 /* Whether the descriptor (-1: none) still holds its znode, on the mount that dir now leads to. */
@@ -60,7 +60,7 @@ int files_reach_leader(const char *dir);
 int files_read_session(const char *dir, struct buf *out);
 /* The same for .zk/stats. */
 int files_read_stats(const char *dir, struct buf *out);
-/* -EHOSTDOWN if the mount is known to have no server that takes writes, and else 0. It asks no server. */
+/* -EHOSTDOWN if the mount is known to have no server that takes writes, and else 0. Sends no request to a server. */
 int files_check_session(const char *dir);
 /* Turns the -EROFS of a mount that serves its disk cache, or has a read-only server, into -EHOSTDOWN. Returns other errors. */
 int files_name_outage(const char *path, int err);
@@ -69,7 +69,7 @@ bool files_is_permanent(int err);
 
 /* A missing file is REPORT_NONE. */
 int files_read_report(const char *path, struct report *out);
-/* Replaces the contents in one setData, and waits for it. */
+/* Replaces the contents in one setData, and waits for the reply. */
 int files_write_report(int fd, const struct report *report);
 /* The same by name; creates the file if necessary. */
 int files_store_report(const char *path, const struct report *report);

@@ -135,7 +135,7 @@ int monitor_check_mount(struct monitor *m, const char *path, dev_t device)
     return err;
 }
 
-/* Moves real one name down. If that is a link, real stays and target gets its text; otherwise target is empty. A local
+/* Appends name to real. For a symbolic link, real stays and target gets the link's text; otherwise target is empty. A local
  * directory is watched only for a link, so that a busy /tmp wakes nobody. */
 static int descend(struct monitor *m, char *real, const char *name, char target[PATH_MAX])
 {

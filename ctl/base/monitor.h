@@ -17,10 +17,10 @@ struct monitor {
     int inotify;
     int mounts;         /* /proc/self/mountinfo; -1: unavailable */
     struct buf watches; /* array of struct watch */
-    struct buf stale;   /* those of the previous look, between monitor_begin and monitor_end */
-    struct buf
-        paths;    /* that the look has used, each with its NUL; a final slash includes all below */
-    char *table;  /* the text of mounts when it was last read; NULL: unknown */
+    struct buf stale;   /* the previous look's watches, between monitor_begin and monitor_end */
+    /* The paths of the last look, each with its NUL. A final slash includes the subtree. */
+    struct buf paths;
+    char *table;  /* the last text read from mounts; NULL: unknown */
     dev_t device; /* of a zkfs mount, as checked since the mounts last changed; 0: none */
     int64_t again_ms; /* when to look once more without an event */
 };
@@ -30,7 +30,7 @@ void monitor_fini(struct monitor *m);
 void monitor_begin(struct monitor *m);
 void monitor_end(struct monitor *m);
 
-/* Watches a file's contents, or a directory's entries and their contents. With a name, only whether the directory has it. */
+/* Watches a file's contents, or a directory's entries and their contents. With a name, watches only that entry's existence. */
 int monitor_add(struct monitor *m, const char *path, const char *name);
 
 /* Also watches the mounts above and below the place that a local path with links leads to. */
@@ -39,7 +39,7 @@ void monitor_add_mounts(struct monitor *m, const char *path);
 /* Makes monitor_wait report a reason to look again within CTL_RETRY_MS, for a change that will raise no event. */
 void monitor_look_again(struct monitor *m);
 
-/* files_check_mount for an existing path on this device. It remembers a success, which saves requests to the daemon. */
+/* files_check_mount for an existing path on this device. The monitor caches a success, which saves requests to the daemon. */
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device);
 
 /* realpath of an absolute path, which also watches each name on the way, the missing one included, and then the result. */

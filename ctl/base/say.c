@@ -44,7 +44,7 @@ void say(const char *format, ...)
     free(text);
 }
 
-/* Says the text, unless it was the last message. */
+/* Prints the text, except as a repetition of the last message. */
 static void say_once(char *take_text)
 {
     if (words_hash(WORDS_HASH_START, take_text, strlen(take_text)) != last_hash) {

@@ -11,7 +11,7 @@ bool say_has_terminal(void);
 /* Says what a command waits for, but only on a terminal, and not twice in a row. */
 void say_waiting(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Says "cannot VERB PATH: REASON", unless that was the last message: retries repeat it. A denial is explained (denial.h).
+/* Prints "cannot VERB PATH: REASON", only once for consecutive retries. A denial is explained (denial.h).
  * Returns CTL_EXIT_UNAVAILABLE. */
 int say_cannot(const char *verb, const char *path, int err);
 

@@ -29,7 +29,7 @@ enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
 /* The handler alone writes received, so no real-time signal is lost. */
 static volatile sig_atomic_t received[SIGNALS_END];
 static sig_atomic_t taken[SIGNALS_END];
-static struct sigaction inherited[NSIG]; /* of those in caught */
+static struct sigaction inherited[NSIG]; /* of the caught signals */
 static sigset_t caught;
 static volatile sig_atomic_t stop_signal;
 static volatile sig_atomic_t stops_at_hangup;
@@ -53,7 +53,7 @@ static bool is_stopping(int number)
            (stops_at_hangup && ((number == SIGHUP && !is_hangup_reload) || number == SIGQUIT));
 }
 
-/* Whether the kernel raises it for a fault or a limit of this process. */
+/* Whether the kernel raises the signal for a fault or a limit of this process. */
 static bool is_fault(int number)
 {
     return number == SIGSEGV || number == SIGBUS || number == SIGFPE || number == SIGILL ||
@@ -155,7 +155,7 @@ void signals_init(bool catches_all)
     set_handler(SIGTERM, 0);
     set_handler(SIGALRM, 0);
     if (catches_all) {
-        catch_unless_ignored(SIGPIPE, 0); /* systemd ignores it, and a server may rely on that */
+        catch_unless_ignored(SIGPIPE, 0); /* servers rely on systemd ignoring SIGPIPE */
     } else {
         set_handler(SIGPIPE, 0);
     }
@@ -206,7 +206,7 @@ static bool take(int number)
     return true;
 }
 
-/* sudo passes the terminal on only when its own child stops of SIGTTIN. A holder must not stay stopped, so a timer continues it. */
+/* sudo passes the terminal on only when its own child stops of SIGTTIN. A holder must not stay stopped, so a timer sends SIGCONT. */
 static void stop_briefly(void)
 {
     timer_t timer;
@@ -387,7 +387,7 @@ void signals_limit_calls(int64_t deadline_ms)
     set_timer(deadline_ms);
 }
 
-/* Any signal costs a waiter its place in the queue, so those that would not end the wait are blocked. */
+/* Any signal costs a waiter its place in the queue, so signals that would not end the wait are blocked. */
 static int flock_until(int fd, int operation, int64_t deadline_ms)
 {
     sigset_t blocked;

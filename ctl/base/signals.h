@@ -17,12 +17,12 @@ enum { SIGNALS_POLL_MAX = 7 };
 enum {
     SIGNALS_SUSPEND_KEY = NSIG, /* SIGTSTP */
     SIGNALS_TERMINAL_NEEDED,    /* SIGTTIN or SIGTTOU */
-    SIGNALS_TERMINAL_ASKED, /* these, from zkfsctl for its command; signals_take acts on it, and does not return it */
+    SIGNALS_TERMINAL_ASKED, /* the same signals, sent by zkfsctl for its command; signals_take handles them itself */
     SIGNALS_END,
 };
 
 /* Installs the handlers and unblocks all signals. A signal that the parent ignores stays ignored, as nohup expects. With
- * catches_all it catches every signal that can be passed on to a command, except those of signals_defer_suspension. */
+ * catches_all, the process catches every signal that can be passed on to a command, except those of signals_defer_suspension. */
 void signals_init(bool catches_all);
 
 /* Between these calls, which nest, signals_take returns SIGTSTP, SIGTTIN and SIGTTOU, and they do not stop the process. */
@@ -44,7 +44,7 @@ void signals_forward(pid_t child, int number);
 /* Clears all received signals, before a command starts. */
 void signals_discard(void);
 
-/* The first stop signal that was received, or 0. It is never cleared. SIGTERM and SIGINT are stop signals. */
+/* The first stop signal that was received, or 0. The value is never cleared. SIGTERM and SIGINT are stop signals. */
 int signals_stop(void);
 
 /* Whether SIGHUP and SIGQUIT are stop signals too, as during a wait. */
@@ -58,7 +58,7 @@ void signals_share_keyboard(int number);
 /* Forgets a ^C that the command has handled. */
 void signals_forget_keyboard(void);
 
-/* Dies of SIGINT if the exit status stands for that, or if a calling script got ^C too: bash goes on after a normal exit. */
+/* Dies of SIGINT if the exit status stands for SIGINT, or if a calling script got ^C too: bash goes on after a normal exit. */
 void signals_die_of_interrupt(int status);
 
 /* Waits for at most SIGNALS_POLL_MAX descriptors, a signal or the deadline. A signal since the last call ends the wait at once. */
@@ -67,12 +67,12 @@ void signals_poll(struct pollfd *fds, int count, int64_t deadline_ms);
 /* Sleeps until the deadline. False: a stop signal was received. */
 bool signals_sleep(int64_t deadline_ms);
 
-/* From the deadline on (CTL_NEVER: not at all), makes calls that block fail with EINTR. A mount ends a call after it has waited
- * for a second, unless the call has sent a change. It may be used before signals_init. */
+/* From the deadline on (CTL_NEVER: not at all), makes calls that block fail with EINTR. A mount ends a call that has waited
+ * for a second, unless the call has sent a change. Works before signals_init too. */
 void signals_limit_calls(int64_t deadline_ms);
 
 /* flock that waits until the deadline: 0, -CTL_ELOCKED with LOCK_NB, -ETIMEDOUT at the deadline, -EINTR after a stop signal, or
- * another -errno. A deadline that has passed means LOCK_NB. At ^Z it leaves the queue, stops, and joins the queue again. */
+ * another -errno. A deadline that has passed means LOCK_NB. At ^Z the process leaves the queue, stops, and joins the queue again. */
 int signals_flock(int fd, int operation, int64_t deadline_ms);
 
 /* The deadline after a duration, which may be CTL_NEVER. */

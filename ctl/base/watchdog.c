@@ -38,8 +38,8 @@ static struct {
 
 /* ---- children ---------------------------------------------------------------------------------------------------------- */
 
-/* A fork whose child shares the descriptor table, so it keeps no pipe or lock open that zkfsctl closes. Its end raises no SIGCHLD,
- * which would interrupt a call on the mount. It starts with all signals blocked, and must not allocate. */
+/* A fork whose child shares the descriptor table, and so keeps no pipe or lock open that zkfsctl closes. The child's exit raises no SIGCHLD,
+ * which would interrupt a call on the mount. The child starts with all signals blocked, and must not allocate. */
 static pid_t fork_sharing(int death_signal)
 {
     sigset_t all;
@@ -206,7 +206,7 @@ static _Noreturn void be_locker(int fd, int operation, int result)
     sigaddset(&set, SIGALRM);
     sigprocmask(SIG_UNBLOCK, &set, NULL);
     int cause = flock(fd, operation) == 0 ? 0 : errno;
-    if (!cause && is_stopped(parent)) { /* it would keep the lock from all hosts */
+    if (!cause && is_stopped(parent)) { /* a stopped holder would block all hosts */
         flock(fd, LOCK_UN);
         cause = EINTR;
     }
@@ -220,7 +220,7 @@ static _Noreturn void be_locker(int fd, int operation, int result)
     }
 }
 
-/* The interrupt is repeated, since it may come just before the call. */
+/* The interrupt is repeated, since the first signal may arrive before the child calls flock. */
 static int await_locker(int result)
 {
     struct pollfd done = { .fd = result, .events = POLLIN };

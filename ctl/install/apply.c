@@ -65,7 +65,7 @@ bool apply_has_nothing(const struct apply *a)
     return a->o->to && !target_exists(&a->target);
 }
 
-/* Runs the script, or with NULL the reload. Returns whether it has succeeded. */
+/* Runs the script, or with NULL the reload. Returns true on success. */
 static bool run(struct apply *a, const char *role, const char *script, const struct content *input,
                 struct buf *output, struct buf *cause)
 {
@@ -171,8 +171,8 @@ static enum follow_event check_beside_target(struct apply *a, struct buf *cause)
 }
 
 /*
- * The copy is written in a private directory, and then renamed. That directory is empty only while the copy is in place, so
- * after a crash it tells a copy from a file of the user's, which is never replaced.
+ * The copy is written in a private directory, and then renamed. The private directory is empty only while the copy is in place.
+ * So a start after a crash can distinguish the copy from a file of the user's, which is never replaced.
  */
 static int place_copy(struct apply *a, const char *marker, const char *file)
 {
@@ -297,7 +297,7 @@ static void begin_reload(struct apply *a)
     }
 }
 
-/* The service has got the file at its start, and needs no reload. But it may still be starting. */
+/* The service has got the file at its start, and needs no reload. But the service may still be starting. */
 static bool await_verification(struct apply *a)
 {
     struct buf failure = BUF_EMPTY;
@@ -384,7 +384,7 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 
 /* ---- install, reload, verify ------------------------------------------------------------------------------------------- */
 
-/* Returns 0, -ESTALE if the file differs, or the error of reading it. */
+/* Returns 0, -ESTALE if the file differs, or the read error. */
 static int compare(const struct content_entry *e, const char *path)
 {
     struct stat st;

@@ -20,7 +20,7 @@
 enum apply_service {
     APPLY_SERVICE_UP,
     APPLY_SERVICE_STARTING, /* no verification has passed since a provisional install */
-    APPLY_SERVICE_LATE,     /* it has come up after a failure, which this host may repeat once */
+    APPLY_SERVICE_LATE,     /* up after a failed install, which this host may repeat once */
 };
 
 struct apply {
@@ -45,24 +45,25 @@ void apply_fini(struct apply *a);
 /* FOLLOW_RECOVER. This and apply_prepare wait while another follower changes the target. They yield FOLLOW_ON_ERROR at a stop
  * signal, and with --once when its short wait is over. */
 enum follow_event apply_recover(struct apply *a);
-/* FOLLOW_PREPARE. It narrows the permissions in source, which must stay unchanged until apply_install has returned. */
+/* FOLLOW_PREPARE. Narrows the permissions in source, which must stay unchanged until apply_install has returned. */
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause);
-/* FOLLOW_INSTALL. A stop signal does not interrupt it: an unfinished turn would halt the group. */
+/* FOLLOW_INSTALL. A stop signal does not interrupt the install: an unfinished turn would halt the group. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
-/* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether it has come up. */
+/* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether the service is up. */
 bool apply_probe_service(struct apply *a);
 /* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */
 void apply_settle(struct apply *a);
-/* FOLLOW_INSPECT. Watches what it compares. A file that was added to a directory is no change. */
+/* FOLLOW_INSPECT. Watches the compared files. A file that was added to a directory is no change. */
 enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause);
-/* Tells --once which version (NULL: none) this follower has rejected, and undoes a provisional install of it. */
+/* Tells --once which version (NULL: none) this follower has rejected, and undoes a provisional install of that version. */
 void apply_note_rejection(struct apply *a, const struct content *source);
 /* Removes the candidate and the working files. */
 void apply_discard(struct apply *a);
 
 /* Whether this is --once without a reload and a verification, as before a service's start. */
 bool apply_is_prestart(const struct ctl_options *o);
-/* Such a run leaves the target to a follower that is reloading it, or has rejected the source. These set has_yielded. */
+/* --once before a service's start leaves the target to a follower that is in a reload, or has rejected the source.
+ * Both functions set has_yielded. */
 bool apply_yields_to_reload(struct apply *a);
 bool apply_yields_to_rejection(struct apply *a, const struct content *source);
 

@@ -80,7 +80,7 @@ static int read_file(struct content *c, const char *real, const char *path, cons
 {
     int fd = m ? files_open_stored(real, 0) : open_local(real);
     if (m && fd == -ENOENT) {
-        monitor_look_again(m); /* it may be a scratch file, whose store raises no event */
+        monitor_look_again(m); /* the store of a scratch file raises no event */
     }
     if (fd < 0 && fd != -ENODATA) {
         return fd;
@@ -108,7 +108,7 @@ static bool are_instances(const struct content *c, size_t first)
     return owner != 0;
 }
 
-/* real has no link in it, if there is a monitor. */
+/* With a monitor, real contains no symbolic link. */
 static int read_node(struct content *c, const char *real, const char *path, struct monitor *m,
                      int depth)
 {

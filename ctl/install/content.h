@@ -2,7 +2,7 @@
 #ifndef CTL_INSTALL_CONTENT_H
 #define CTL_INSTALL_CONTENT_H
 
-/* A file, or a directory with all below it, in memory. Links are replaced by what they lead to. */
+/* A file, or a directory tree, in memory. Links are replaced by what they lead to. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -14,7 +14,7 @@ struct monitor;
 
 struct content_entry {
     char *path;   /* "" for the top, else "/a/b" */
-    char *origin; /* the path that it was read from; NULL: none */
+    char *origin; /* the source's path; NULL: none */
     mode_t mode;
     mode_t allowed; /* the permissions that a copy may have */
     gid_t group;
@@ -30,21 +30,21 @@ struct content {
     struct buf skipped; /* the paths of unreadable instances, each with its NUL */
 };
 
-/* Reads the stored bytes from a mount, which are what other hosts read (files_open_stored). Adds watches for all that it read,
- * also if it fails. A directory that is empty only for lack of a server is an error. So is an unreadable entry, unless
- * all visible entries beside it are ephemeral: that is a list of instances, which one host must not freeze. */
+/* Reads the stored bytes from a mount, which are what other hosts read (files_open_stored). Adds watches for everything read,
+ * also on failure. A directory that is empty only for lack of a server is an error. So is an unreadable entry, unless
+ * all its visible siblings are ephemeral: one host must not freeze a list of service instances. */
 int content_read_watched(struct content *out, const char *path, struct monitor *m);
 /* Reads a local file or directory. */
 int content_read(struct content *out, const char *path);
 /* Narrows allowed to what the mount and the ensemble let a user read: the mode shows neither the directories above a file nor
  * its ACL. Costs a round trip per entry. What is unknown becomes private. */
 void content_restrict(struct content *c);
-/* Makes a file of the bytes. Every user may read it only if that holds for all of source. */
+/* Makes a file of the bytes. The file is world-readable only if all of source is. */
 void content_derive(struct content *out, struct buf *take_bytes, const struct content *source);
 void content_free(struct content *c);
 
 bool content_is_directory(const struct content *c);
-/* Covers names and bytes, and no modes: those differ between mounts. */
+/* Covers names and bytes, but not modes, which differ between mounts. */
 uint64_t content_hash(const struct content *c);
 bool content_equals(const struct content *a, const struct content *b);
 /* Whether an entry of a directory's copy is readable by others, although its source is not. Both must be equal. */

@@ -53,7 +53,7 @@ static int copy_attributes(int fd, const char *like)
     return 0;
 }
 
-/* A group that the user has chosen keeps its permissions. That of a set-gid directory keeps them only if the source's mode lets a
+/* A group that the user has chosen keeps its permissions. The group of a set-gid directory keeps them only if the source's mode lets a
  * group read, and the user has closed the file to others. */
 static mode_t kept_mode(const struct content_entry *e, const struct stat *like, gid_t inherited)
 {
@@ -67,7 +67,7 @@ static mode_t kept_mode(const struct content_entry *e, const struct stat *like, 
     return S_ISDIR(e->mode) ? mode | S_IRWXU : mode;
 }
 
-/* Also gives the file the source's group, if that has permissions which others lack. A file whose source all may read keeps
+/* Also gives the file the source's group, if the group has permissions which others lack. A file whose source all may read keeps
  * the group of a set-gid directory. */
 static mode_t first_mode(int fd, const struct content_entry *e, gid_t inherited)
 {

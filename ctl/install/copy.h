@@ -2,7 +2,7 @@
 #ifndef CTL_INSTALL_COPY_H
 #define CTL_INSTALL_COPY_H
 
-/* Writes a content to a local disk with the right permissions, and removes such a copy. */
+/* Writes a content to a local disk with the right permissions, and removes the copy. */
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -10,7 +10,7 @@
 #include "ctl/install/content.h"
 
 /* Creates path, which must not exist, and syncs its files. What access does not decide, each file gets from its counterpart in
- * like: the mode, the owner and the ACL. Without a counterpart it gets its own mode. In a directory it loses what allowed does
+ * like: the mode, the owner and the ACL. Without a counterpart a file gets its own mode. In a directory a file loses what allowed does
  * not give to others, or to the default group. Returns -CTL_EOWNER if the process may not set an owner or a group. */
 int copy_write(const struct content *c, const char *path, const char *like,
                const struct copy_access *access);

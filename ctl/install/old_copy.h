@@ -2,7 +2,7 @@
 #ifndef CTL_INSTALL_OLD_COPY_H
 #define CTL_INSTALL_OLD_COPY_H
 
-/* Examines the copy of a directory that a new version has replaced. A job that works in it would find it empty after its removal,
+/* Examines the copy of a directory that a new version has replaced. A job that works in a removed copy would find no files,
  * and succeed. */
 #include <stdbool.h>
 
@@ -13,7 +13,7 @@ bool old_copy_is_in_use(const char *path);
  * once, and closes the file. */
 bool old_copy_is_named(const char *path, const char *link);
 
-/* Whether the copy has an entry that its successor protects better, or gives to another owner. True if that is unknown. */
+/* Whether the copy has an entry that its successor protects better, or gives to another owner. True if unknown. */
 bool old_copy_exposes(const char *path, const char *successor);
 
 #endif

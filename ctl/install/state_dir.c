@@ -37,8 +37,8 @@ static int check_private(const char *dir)
     return S_ISDIR(st.st_mode) && st.st_uid == geteuid() && !(st.st_mode & 077) ? 0 : -EACCES;
 }
 
-/* Names the target's directory by its inode, so that a new directory of the same path does not inherit a previous file. NULL: it is
- * on another file system. */
+/* Names the target's directory by its inode, so that a new directory of the same path does not inherit a previous file. NULL: the
+ * target is on another file system. */
 static char *name_place(const char *dir, const char *work)
 {
     struct statx own;

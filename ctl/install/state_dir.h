@@ -4,14 +4,14 @@
 
 /*
  * A private directory that outlasts a boot, and from which no service loads files: /var/lib/zkfsctl for root, and
- * /var/tmp/zkfsctl-UID for other users. A target's working directory is renamed into it. That succeeds only within one mount, so the
- * install and the rollback remain renames, and the working files last as long as the target does.
+ * /var/tmp/zkfsctl-UID for other users. A target's working directory is moved here by a rename, which succeeds only within one
+ * mount. So the install and the rollback remain renames, and the working files last as long as the target does.
  */
 #include <stdbool.h>
 
-/* Moves the working directory there. Returns its new path for the caller to free, or NULL if it has stayed. */
+/* Moves the working directory into the state directory. Returns the new path for the caller to free, or NULL on failure. */
 char *state_dir_move_in(const char *work);
-/* Moves it back, if it is there. One that exists in both places is outdated there, and is removed. */
+/* Undoes state_dir_move_in. If both paths exist, the one in the state directory is outdated, and is removed. */
 void state_dir_move_out(const char *work);
 /* Removes root's state directory if it is empty. */
 void state_dir_prune(void);

@@ -140,7 +140,7 @@ bool target_has(const struct target *t, const struct content *c, struct content 
 
 /* ---- the working directory --------------------------------------------------------------------------------------------- */
 
-/* A service that loads every name must be able to read it. */
+/* A service that loads every name must be able to read the marker. */
 static int create_marker(const char *path)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
@@ -157,8 +157,8 @@ static int make_copies_directory(const struct target *t)
     return mkdir(t->copies, 0700) == 0 || errno == EEXIST ? 0 : -errno;
 }
 
-/* Frees the name. A directory is first moved out of sight, where whatever cannot be removed exposes and blocks nothing. One that is
- * in use stays there too. */
+/* Frees the name. A directory is first moved out of sight, where whatever cannot be removed exposes and blocks nothing. A
+ * directory in use stays there too. */
 static void discard(const struct target *t, const char *path)
 {
     if (unlink(path) == 0 || errno == ENOENT) {
@@ -180,8 +180,8 @@ static void discard(const struct target *t, const char *path)
     free(aside);
 }
 
-/* A program resolves its directory once, so an old copy that is in use keeps its name, unless that exposes a file. A command line
- * does not show which copy a script has resolved, so it counts only until the next install. */
+/* A program resolves its directory once, so an old copy that is in use keeps its name, unless the copy exposes a file. A command line
+ * does not show which copy a script has resolved, so a command line counts only until the next install. */
 static bool may_stay(const struct target *t, const char *copy, bool is_latest)
 {
     return exists(copy) &&
@@ -281,7 +281,7 @@ int target_claim(struct target *t)
     bool is_covered = files_check_mount(parent) == 0;
     free(parent);
     if (is_covered) {
-        return -EPERM; /* a mount has covered it since the start, and all hosts share that file */
+        return -EPERM; /* a mount now covers the target, so all hosts would share the file */
     }
     t->notice = notice_post_alone(t->path, NOTICE_CLAIMED);
     if (t->notice >= 0) {
@@ -326,7 +326,7 @@ bool target_has_fallback(const struct target *t)
     return t->claim >= 0 && exists(t->previous) && !exists(t->unverified);
 }
 
-/* No follower may ever come to remove a fallback, so it must not stay beside the target. */
+/* No follower may ever come to remove a fallback, so the fallback must not stay beside the target. */
 static void store_fallback(struct target *t)
 {
     if (!letter_of(t->previous) || !state_dir_is_temporary()) {
@@ -359,7 +359,7 @@ void target_release(struct target *t)
     notice_withdraw(&t->notice);
 }
 
-/* Moves a sibling to its place in the working directory, or with NULL removes it. */
+/* Moves a sibling to its place in the working directory, or removes the sibling if place is NULL. */
 static void adopt(const struct target *t, const char *role, const char *place)
 {
     char *path = sibling(t, role, "");
@@ -463,7 +463,7 @@ int target_hide(struct target *t, char *take_path)
 
 /* ---- install and rollback ---------------------------------------------------------------------------------------------- */
 
-/* Puts a directory's candidate in its final place, and makes the link to it the candidate. */
+/* Puts a directory's candidate in its final place, and creates the symbolic link that is to be installed. */
 static int link_candidate(struct target *t)
 {
     char *copy = NULL;
@@ -556,7 +556,7 @@ int target_install(struct target *t, bool keeps_fallback)
     err = replace(t);
     t->staged = NULL;
     if (!err) {
-        (void)move_previous_copy(t, true); /* or else it stays in sight until the verification */
+        (void)move_previous_copy(t, true); /* on failure, visible until the verification */
     } else if (was_verified) {
         unlink(t->unverified);
     }
@@ -623,6 +623,6 @@ bool target_is_provisional(const struct target *t)
 void target_unmark_provisional(struct target *t)
 {
     if (target_is_provisional(t) && unlink(t->provisional) != 0) {
-        (void)change_attribute(t->path, false); /* or else each start verifies it */
+        (void)change_attribute(t->path, false); /* on failure, each start verifies the target */
     }
 }

@@ -3,15 +3,15 @@
 #define CTL_INSTALL_TARGET_H
 
 /*
- * The local file or directory that follow installs. A service may load every name beside it that has its suffix, hidden names
+ * The local file or directory that follow installs. A service may load every sibling with the target's suffix, hidden names
  * too. So the working files lie without a suffix in .zkfsctl-work.NAME~, from which a later start learns what a crash interrupted:
  *
- *      new             the candidate; for a directory, the link to it
+ *      new             the candidate; for a directory, a symbolic link to the copy
  *      old             a hard link of the previous file or link, from the install until the verification or the rollback
  *      unverified      exists from the install until a reload and its verification have succeeded
  *      copies/         private: the directories "new" and "old", the "source" that --render reads, and what is in use or cannot be removed
  *
- * Some services load every name, and fail at a directory. So this one is moved away where that is possible (state_dir.h). Otherwise
+ * Some services load every name, and fail at a directory. So the working directory is moved away if possible (state_dir.h). Otherwise
  * there are only these beside the target:
  *
  *      .zkfsctl-a.NAME, -b, ...  the copy of a directory to which NAME is a symbolic link, old ones in use, and a candidate during its check
@@ -19,7 +19,7 @@
  *      .zkfsctl-unverified.NAME~ the marker, if the working directory would have nothing else
  *      .zkfsctl-once.NAME~       marks a provisional install, on a file system without user attributes
  *
- * An install is provisional if --once has made it without a verification. A later follower then verifies it. "old" without
+ * An install by --once without a verification is provisional, and a later follower verifies the target. "old" without
  * "unverified" is the fallback, which that follower restores after a failure.
  *
  * A process changes these files only between target_claim and target_release.
@@ -51,9 +51,9 @@ bool target_exists(const struct target *t);
 /* Whether exactly this is installed, with its permissions, and has been verified. If so, installed gets what was read. */
 bool target_has(const struct target *t, const struct content *c, struct content *installed);
 
-/* Creates and locks the working directory, unless it is claimed already. -CTL_ELOCKED: another follower has it. */
+/* Creates and locks the working directory, unless this process has done so. -CTL_ELOCKED: another follower holds the lock. */
 int target_claim(struct target *t);
-/* Removes a working directory beside a file before its reload, unless a rollback needs that. */
+/* Removes a working directory beside a file before its reload, unless a rollback needs the directory. */
 void target_clear_directory(struct target *t);
 /* Removes what a later start does not need. Does nothing without a claim. */
 void target_release(struct target *t);
@@ -66,9 +66,9 @@ int target_copy_source(struct target *t, const struct content *c);
 /* Writes the candidate. A file does not replace a directory (-EISDIR), nor a directory a file (-ENOTDIR) or a directory with
  * entries that zkfsctl has not made (-ENOTEMPTY). Nothing replaces a mount point (-CTL_EMOUNTPOINT). */
 int target_stage(struct target *t, const struct content *c);
-/* Moves the candidate beside the target, where a check finds what it includes. The caller passes *path to target_hide. */
+/* Moves the candidate beside the target, where a check finds the files that the candidate includes. The caller passes *path to target_hide. */
 int target_show(struct target *t, char **path);
-/* Moves it back, as the check has left it. */
+/* Moves the candidate back, with any changes by the check. */
 int target_hide(struct target *t, char *take_path);
 /* Renames the candidate into place. With keeps_fallback, a rollback restores the fallback if there is one. */
 int target_install(struct target *t, bool keeps_fallback);

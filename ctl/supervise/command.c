@@ -22,7 +22,7 @@ enum {
     SPREAD_LOOKS = 10,
     PROBE_MS = 1000,     /* between looks for a stop that the sentinel cannot report */
     HOME_STOP_MS = 300,  /* for the home group to act on ^Z */
-    INTERRUPT_MS = 5000, /* a command that fails this soon after ^C was ended by it */
+    INTERRUPT_MS = 5000, /* a command that fails this soon after ^C counts as interrupted */
     CONSOLE_MS = 500,    /* so was one with the terminal that succeeds this soon */
     GROUP_POLL_MS = 10,  /* no signal reports the end of a process that is not our child */
     TRACK_MS = 200,      /* between looks at the groups and the terminal, while the command runs */
@@ -32,7 +32,7 @@ enum {
     RELAY_MS = 100, /* for sudo to pass SIGTERM on */
 };
 
-/* The lease limits a holder's grace. A reload's patience grows by its timeout, since its rollback should not overlap it. */
+/* The lease limits a holder's grace. A reload's patience grows by its timeout, since the rollback should not overlap the reload. */
 static const struct ending_rules rules_of[] = {
     [COMMAND_HOLDER] = { .ends_leftovers = true, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
     [COMMAND_SERVER] = { .grace_ms = 60000, .patience_ms = CTL_NEVER },
@@ -42,13 +42,13 @@ static const struct ending_rules rules_of[] = {
     [COMMAND_HEALTH] = { .grace_ms = 100, .patience_ms = 1000 },
 };
 
-/* Whether it is the program that the user has put zkfsctl before, and not a script that zkfsctl runs now and then. */
+/* Whether the command is the program that zkfsctl wraps, and not one of the scripts, such as a check. */
 static bool is_main(const struct command *c)
 {
     return c->kind == COMMAND_HOLDER || c->kind == COMMAND_SERVER || c->kind == COMMAND_MEMBER;
 }
 
-/* A holder's deadlines must not wait for a full pipe, so another process prints for it. */
+/* A holder's deadlines must not wait for a full pipe, so another process prints the holder's messages. */
 static void take_notice(const struct command *c, char *text)
 {
     if (c->kind != COMMAND_HOLDER) {
@@ -150,7 +150,7 @@ static void begin_spread(struct command *c, int number, bool is_first)
 static void spread_stop(struct command *c)
 {
     struct command_spread *s = &c->spread;
-    /* An interactive shell waits for a job to which it has passed the terminal. */
+    /* An interactive shell waits for its foreground job. */
     bool has_job_control = !c->stop_signal && !terminal_is_with(c->child.pid);
     s->due_ms = CTL_NEVER;
     if (c->ending.cause != ENDING_NO_CAUSE || has_job_control) {
@@ -252,7 +252,7 @@ static void on_terminal_signal(struct command *c, int number)
     }
 }
 
-/* An interactive shell asks for the terminal by sending its group SIGTTIN. Under su it may not signal the sentinel. */
+/* An interactive shell asks for the terminal by sending its group SIGTTIN. Under su the shell may not signal the sentinel. */
 static void probe(struct command *c)
 {
     if (!c->terminal.was_given && pgroups_has_stopped(&c->groups, PGROUPS_OTHER_USER)) {
@@ -348,7 +348,7 @@ void command_signal(struct command *c, int number)
     if (number == SIGTERM || number == SIGINT) {
         pass_stop(c, number);
     } else if (number == SIGNALS_TERMINAL_NEEDED) {
-        if (terminal_take_back(&c->terminal)) { /* a pager in the home group needs it */
+        if (terminal_take_back(&c->terminal)) { /* for a pager in the home group */
             child_signal_home(SIGCONT);
         }
         return;
@@ -364,7 +364,7 @@ void command_signal(struct command *c, int number)
         return;
     } else {
         if (number != SIGWINCH) {
-            pgroups_gather(&c->groups); /* the command may die of it */
+            pgroups_gather(&c->groups); /* the signal may end the command */
         }
         bool would_stop_workers = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         bool is_alone = c->kind == COMMAND_SERVER || would_stop_workers;
@@ -411,7 +411,7 @@ static void kill_all(struct command *c)
 {
     pgroups_freeze(&c->groups);
     if (c->groups.denied && !c->result.was_denied) {
-        /* There was no time for SIGTERM, the only signal that reaches such a process. */
+        /* There was no time for SIGTERM, the only signal that reaches a process that zkfsctl may not kill. */
         pgroups_signal(&c->groups, SIGTERM);
         pgroups_signal(&c->groups, SIGCONT);
         usleep(RELAY_MS * 1000);

@@ -3,8 +3,8 @@
 #define CTL_SUPERVISE_COMMAND_H
 
 /*
- * Supervises a command or script, for all verbs: starts it, passes signals and the terminal to it, and ends it with all that it
- * has started (pgroups.h) when core/ending.h says so. It makes no call on a mount.
+ * Supervises a command or script, for all subcommands. This module starts the command, passes signals and the terminal on, and
+ * ends the command's processes (pgroups.h) when core/ending.h says so. The module makes no call on a mount.
  *
  *      command_start;  while (command_step) { command_poll; command_pass_signals; }  command_finish
  */
@@ -38,11 +38,11 @@ struct command_job {
 };
 
 struct command_result {
-    int status; /* as a shell reports it; CHILD_RUNNING if the wait was given up before the command ended */
+    int status; /* like a shell's $?; CHILD_RUNNING if the wait was given up before the command ended */
     enum ending_cause cause;
     int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    bool
-        has_handled_interrupt; /* it has worked on after its last ^C or stop signal, and succeeded */
+    /* The command has worked on after its last ^C or stop signal, and succeeded. */
+    bool has_handled_interrupt;
     bool was_denied;           /* a process could not be signalled; a message has said so */
     bool has_survivor;         /* the wait was given up, and a process still runs */
 };
@@ -65,13 +65,13 @@ struct command {
     struct command_result result;
     int stop_signal;     /* the last SIGTERM or SIGINT that was passed on; 0: none */
     int64_t stopped_ms;  /* when the first was */
-    bool wants_terminal; /* it is stopped until zkfsctl is in the foreground */
+    bool wants_terminal; /* stopped until zkfsctl is in the foreground */
     struct command_spread spread;
     int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */
     int64_t handled_ms;           /* from when a success means has_handled_interrupt; 0: never */
-    int64_t exited_ms;            /* 0: it runs */
-    int64_t gather_ms;            /* when to gather the groups again, while it has the terminal */
-    int64_t resumed_ms;           /* when it was last continued after a stop for the terminal */
+    int64_t exited_ms;            /* 0: still running */
+    int64_t gather_ms;            /* when to gather a foreground command's groups again */
+    int64_t resumed_ms;           /* the last SIGCONT after a stop for the terminal */
     int64_t recheck_ms;           /* when to look for a stopped member, or CTL_NEVER */
     int64_t probe_ms;             /* when to look for one of another user, or CTL_NEVER */
     int64_t home_resume_ms;       /* when to undo a ^Z in the home group, or CTL_NEVER */

@@ -19,8 +19,8 @@
 enum { FREEZE_ROUNDS_MAX = 4 };
 
 enum pgroup_mark {
-    PGROUP_UNMARKED, /* it was not known at a stop signal */
-    PGROUP_OWED,     /* it was, and has not had that signal */
+    PGROUP_UNMARKED, /* unknown at the stop signal */
+    PGROUP_OWED,     /* known at the stop signal, and not yet signalled */
     PGROUP_SIGNALLED,
 };
 
@@ -77,7 +77,7 @@ static size_t read_processes(struct buf *table)
     return table->len / sizeof(struct process);
 }
 
-/* Any other program that survives SIGINT in wait has a handler, and has put its job into another group to spare it. */
+/* Any other program that survives SIGINT in wait has a handler, and has put its job into another group so that ^C misses the job. */
 static bool is_shell(pid_t pid)
 {
     static const char *const shells[] = { "sh",  "ash",   "bash", "busybox", "dash",
@@ -196,7 +196,7 @@ static bool has_group(const struct pgroups *g, pid_t id)
     return id > 0 && (id == g->own || find_other(g, id));
 }
 
-/* Returns whether the process adds a group. It may have joined one of zkfsctl's, and kill takes -1 for all processes. */
+/* Returns whether the process adds a group. The process may have joined a group of zkfsctl, and kill takes -1 for all processes. */
 static bool add_group_of(struct pgroups *g, const struct process *p, int64_t now_ms)
 {
     if (p->group == p->parent_group || p->group <= 1 || p->group == g->own ||
@@ -327,7 +327,7 @@ static bool has_sibling_in_further_group(const struct process *p, const struct p
     return false;
 }
 
-/* Returns the group of p if it is owed the signal, and is the only job of a waiting shell that has had it. Otherwise NULL. */
+/* Returns the group of p if the group is PGROUP_OWED, and is the only job of a waiting shell that was signalled. Otherwise NULL. */
 static struct pgroup *find_awaited(const struct pgroups *g, const struct process *p,
                                    const struct process *all, size_t count, int number)
 {

@@ -4,11 +4,11 @@
 
 /*
  * The process groups of one command: its own, and each group that has a child of a member of one of these. su, timeout and
- * setsid -w put their child into such a group. A detached daemon has no parent in the command, so its group is not one of them.
+ * setsid -w put their child into a new group. A detached daemon has no parent in the command, so its group is not one of them.
  *
  * Only /proc shows the other groups, and only until the parent ends, so a caller gathers them before it sends a signal. Without
  * /proc the set has the command's own group alone. The kernel reuses the id of an empty group, so a caller that keeps the set
- * must call pgroups_signal at short intervals, which drops such groups.
+ * must call pgroups_signal at short intervals, which drops the empty groups.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,7 +17,7 @@
 #include "common/buf.h"
 
 struct pgroups {
-    pid_t own;         /* 0: it is empty */
+    pid_t own;         /* 0: the group is empty */
     struct buf others; /* array of struct pgroup */
     /* A member or group that the caller may not signal, found by the last pgroups_gather or since; 0: none. */
     pid_t denied;
@@ -48,20 +48,20 @@ void pgroups_freeze(struct pgroups *g);
 void pgroups_owe_stop(struct pgroups *g);
 
 /* Sends the signal, once, to each marked group whose parent is a shell that is blocked in wait, does not ignore the signal, and
- * has no child in a further group. Such a shell does not act on SIGINT before its child has ended. Returns whether a marked group
+ * has no child in a further group. A waiting shell does not act on SIGINT before its child has ended. Returns whether a marked group
  * has not had the signal yet. */
 bool pgroups_stop_awaited(struct pgroups *g, int number);
 
 /* Whether pgroups_stop_awaited would signal a group. */
 bool pgroups_has_awaited(const struct pgroups *g, int number);
 
-/* Signals the process. If that ignores the signal, or blocks it while it waits for a child, the same is done for each of its
- * children in the command's own group that would not die of it. */
+/* Signals the process. A wrapper ignores the signal, or blocks the signal while waiting for a child. For a wrapper, the function
+ * recurses into each child in the command's own group that would survive the signal. */
 void pgroups_signal_past_wrappers(const struct pgroups *g, pid_t pid, int number);
 
 enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };
 
-/* Whether such a member of the command's own group is stopped. False if /proc does not show that. */
+/* Whether a member of the command's own group, selected by which, is stopped. False if /proc hides the member. */
 bool pgroups_has_stopped(const struct pgroups *g, enum pgroups_member which);
 
 #endif

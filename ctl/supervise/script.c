@@ -17,7 +17,7 @@
 
 enum { ERROR_TAIL_BYTES = 800 };
 
-/* Appends what the pipe holds, at most its capacity. Closes it at its end. */
+/* Appends what the pipe holds, at most its capacity. Closes the pipe at end of file. */
 static void drain(struct pollfd *pipe, struct buf *out, bool is_printed)
 {
     enum { PIPE_BYTES = 1 << 20 };
@@ -102,7 +102,7 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
     return err;
 }
 
-/* Collects output until the wait for the command is over. Returns why it was ended, or NULL. */
+/* Collects output until the wait for the command is over. Returns why zkfsctl ended the command, or NULL. */
 static const char *collect(struct command *c, const struct script_job *job, struct pollfd pipes[2],
                            struct buf *errors)
 {

@@ -14,16 +14,16 @@ enum { SCRIPT_OUTPUT_BYTES_MAX = 64 << 20 };
 struct script_job {
     /* A COMMAND_RELOAD inherits standard output, and its errors are also printed. A stop signal ends a COMMAND_HEALTH. */
     enum command_kind kind;
-    const char *role;   /* names it in the failure */
+    const char *role;   /* names the job in the error message */
     const char *script; /* for /bin/sh; NULL: argv */
     char *const *argv;
     const struct buf *input; /* NULL: none */
-    struct buf *output;      /* collects standard output; NULL: it goes with standard error */
+    struct buf *output;      /* collects standard output; NULL: merged with standard error */
     int64_t timeout_ms;
 };
 
-/* Runs the job to its end. Returns NULL on success, or else the cause and the last of its errors; the caller frees that. Sets
- * *has_survivor, unless that is NULL, if a process of the job could not be ended and still runs. */
+/* Runs the job to its end. Returns NULL on success, or else the cause and the last of its errors; the caller frees the text. Sets
+ * the optional *has_survivor if a process of the job could not be ended and still runs. */
 char *script_run(const struct script_job *job, bool *has_survivor);
 
 #endif

@@ -27,7 +27,7 @@ enum { GROUP_POLL_MS = 10, CONFIRM_RETRY_MS = 100 };
 /* To the supervisor. */
 struct confirmation {
     int64_t asked_ms;
-    int64_t timeout_ms; /* 0: the lock is lost; -1: it will not be confirmed again */
+    int64_t timeout_ms; /* 0: the lock is lost; -1: no further confirmation follows */
 };
 
 /* From the supervisor: when the command has started, and when all its processes have ended. */
@@ -112,7 +112,7 @@ static int begin_lease(int lock, uint64_t *fence, struct lease *lease)
     struct confirmation c;
     char byte;
     int err = confirm(lock, fence, &c);
-    /* The attribute describes any lock that this host holds of the file. The read fails unless that is the caller's. */
+    /* The attribute describes any lock that this host holds of the file. The read fails unless the lock is the caller's. */
     if (pread(lock, &byte, 1, 0) < 0) {
         return -errno;
     }
@@ -127,7 +127,7 @@ static int begin_lease(int lock, uint64_t *fence, struct lease *lease)
     return clock_boot_ms() < lease->terminate_ms ? 0 : -ETIMEDOUT;
 }
 
-/* Returns when to renew next. A daemon that has ended may have closed its session, so that counts as a loss. */
+/* Returns when to renew next. A daemon that has ended may have closed its session, so the lock then counts as lost. */
 static int64_t renew_lease(int lock, uint64_t fence, int link, struct lease *lease)
 {
     struct confirmation c;
@@ -148,8 +148,8 @@ static int64_t renew_lease(int lock, uint64_t fence, int link, struct lease *lea
     return lease->renew_ms;
 }
 
-/* Renews the lease and passes signals on until the supervisor has reported the end. If it dies first, the status that this
- * returns is CHILD_RUNNING. */
+/* Renews the lease and passes signals on until the supervisor has reported the end. If the supervisor dies first, the
+ * returned status is CHILD_RUNNING. */
 static struct progress_message serve(const struct supervisor_job *job, pid_t supervisor, int link,
                                      uint64_t fence, struct lease lease)
 {

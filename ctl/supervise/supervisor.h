@@ -20,7 +20,7 @@ struct supervisor_job {
     char *const *argv;
     int input;          /* -1: inherited */
     int64_t timeout_ms; /* after which the command is ended; may be CTL_NEVER */
-    int64_t linger_ms;  /* for the processes that it leaves behind */
+    int64_t linger_ms;  /* for the command's leftover processes */
     bool outlasts_stop; /* the first SIGTERM or SIGINT is not passed on */
 };
 
@@ -36,7 +36,7 @@ struct supervisor_result {
     int status; /* of the command */
 };
 
-/* Returns once no process of the command is left. -errno: the command was not started. Sets ZKFS_FENCE for it. */
+/* Returns once no process of the command is left. -errno: the command was not started. The command gets ZKFS_FENCE. */
 int supervisor_run(const struct supervisor_job *job, struct supervisor_result *result);
 
 #endif

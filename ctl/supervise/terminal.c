@@ -34,7 +34,7 @@ static bool is_reported(const struct signalfd_siginfo *info)
     return (pid_t)info->ssi_pid != getppid();
 }
 
-/* All signals stay blocked, so those that are meant for the command do not end it. */
+/* All signals stay blocked, so a signal for the command does not end the sentinel. */
 static _Noreturn void be_sentinel(int link)
 {
     static const int watched[] = { SIGINT, SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU };
@@ -143,7 +143,7 @@ bool terminal_take_back(struct terminal *t)
 {
     int tty = t->was_given ? open_terminal() : -1;
     pid_t foreground = tty < 0 ? -1 : tcgetpgrp(tty);
-    /* A command that is a shell passes the terminal on to its jobs, which may have been killed with it. */
+    /* A command that is a shell passes the terminal on to its jobs, which may have been killed with the shell. */
     bool is_abandoned = foreground > 1 && kill(-foreground, 0) != 0 && errno == ESRCH;
     bool is_taken =
         (foreground == t->group || is_abandoned) && set_foreground(tty, child_home_group());

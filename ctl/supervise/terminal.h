@@ -14,7 +14,7 @@
 
 struct terminal {
     pid_t group;    /* the command's */
-    pid_t sentinel; /* 0: none, or it has ended */
+    pid_t sentinel; /* 0: none is running */
     int link;       /* to the sentinel; -1: none */
     bool was_given; /* to the command, and not taken back */
 };
@@ -31,7 +31,7 @@ void terminal_close(struct terminal *t);
  * SIGINT or SIGQUIT from the keyboard. link becomes readable when there is one. */
 int terminal_take_signal(struct terminal *t);
 
-/* Tells the sentinel to report what it has, and to exit. terminal_take_signal then sets sentinel to 0. */
+/* Tells the sentinel to report its pending signals, and to exit. terminal_take_signal then sets sentinel to 0. */
 void terminal_end_sentinel(const struct terminal *t);
 
 bool terminal_is_with(pid_t group);
@@ -39,7 +39,7 @@ bool terminal_is_with(pid_t group);
 /* Puts the command's group in the foreground, if the home group is there. Returns whether the command's now is. */
 bool terminal_give(struct terminal *t);
 
-/* Puts the home group in the foreground, if the command has the terminal. Returns whether it did. */
+/* Puts the home group in the foreground, if the command has the terminal. Returns whether the foreground has changed. */
 bool terminal_take_back(struct terminal *t);
 
 #endif
