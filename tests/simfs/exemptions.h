@@ -15,13 +15,13 @@ enum exemption {
     EXEMPT_NEW_TAIL,        /* continues the old version with the end of the new one */
     /* The same section: several cached readers, or a local write, can mix two versions. */
     EXEMPT_SHARED_PAGES,
-    /* docs/mount/corner-cases.md: the writer's host reads a new file as it is being written, */
+    /* docs/mount/semantics.md: the writer's host reads a new file as it is being written, */
     EXEMPT_BEING_CREATED,
     EXEMPT_NEVER_STORED, /* and its open descriptors keep that if it cannot be stored */
     /* docs/dev/mount.md, "Deleted while open": the descriptors of an unlinked file share its bytes, so a local
      * writer disturbs its readers as on a local disk. */
     EXEMPT_UNLINKED,
-    /* docs/mount/corner-cases.md: a mount shows its own changes at once, so a pass that overlaps one can see it before it is stored. */
+    /* docs/mount/semantics.md: a mount shows its own changes at once, so a pass that overlaps one can see it before it is stored. */
     EXEMPT_LOCAL_CHANGE,
     /* docs/dev/metadata.md, "Limits": the kernel repeats a call only once after ESTALE. */
     EXEMPT_REPLACED_TWICE,

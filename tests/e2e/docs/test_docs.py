@@ -18,6 +18,7 @@ SHELL = "docs/server/from-apache.md"
 ENSEMBLE = {
     "docs/server/setup.md": "admin",
     "docs/install.md": "admin",
+    "docs/mount/semantics.md": "web1",
     "docs/mount/recipes.md": "web1",
     "docs/server/security.md": "admin",
     "docs/mount/security.md": "admin",
@@ -133,9 +134,10 @@ def words_of(page):
     return re.findall(r"`([^`\n]+)`", re.sub(r"^```.*?^```", "", (REPO / page).read_text(), flags=re.M | re.S))
 
 
-def assert_one_entry_each(texts, entries):
-    assert [text for text in texts if sum(text.startswith(words) for words in entries) != 1] == []
-    assert [words for words in entries if sum(text.startswith(words) for text in texts) != 1] == []
+def list_items(text):
+    """Returns the items of all levels, each on one line and without its links."""
+    items = re.findall(r"^ *- (.*(?:\n +(?![ -]).*)*)", text, re.M)
+    return [re.sub(r"\[(.*?)\]\(.*?\)", r"\1", " ".join(item.split())) for item in items]
 
 
 def is_a_test(name, sources):
@@ -146,18 +148,15 @@ def is_a_test(name, sources):
 
 
 def test_each_guarantee_and_exception_has_a_test():
-    """If this fails after an edit of the page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
-    page = (REPO / "docs/mount/corner-cases.md").read_text()
-    sections = page.split("\n## Consistency\n")[1].split("\n## Unknown callers\n")[0]
-    items = [item.split("\n  - ") for item in re.findall(r"^- (.*\n(?:  .*\n)*)", sections, re.M)]
-    exceptions = {guarantee: [re.sub(r"\[(.*?)\]\(.*?\)", r"\1", text) for text in rest] for guarantee, *rest in items}
+    """If this fails after an edit of a page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
+    pages = {page.name: page.read_text() for page in REPO.glob("docs/mount/*.md")}
+    items = list_items("\n".join(pages.values()))
+    rules = list_items(pages["semantics.md"] + pages["corner-cases.md"].split("\n## Unknown callers\n")[0])
     listed = (REPO / "tests/e2e/mount/guarantees.txt").read_text()
-    entries = dict(re.findall(r"^([^#\s].*)\n(    .*\n(?:  .*\n)*)", listed, re.M))
-    assert len(items) > 30
-    assert_one_entry_each(exceptions, entries)
-    for words, entry in entries.items():
-        texts = next(texts for guarantee, texts in exceptions.items() if guarantee.startswith(words))
-        assert_one_entry_each(texts, re.findall(r"^  - (.*)\n    ", entry, re.M))
+    entries = re.findall(r"^(?:  - )?([^#\s].*)\n    ", listed, re.M)
+    assert len(rules) > 90
+    assert [rule for rule in rules if sum(rule.startswith(words) for words in entries) != 1] == []
+    assert [words for words in entries if sum(item.startswith(words) for item in items) != 1] == []
     files = [*REPO.glob("tests/e2e/mount/test_*.py"), *REPO.glob("tests/unit/mount_core/*.c")]
     sources = "".join(file.read_text() for file in files)
     assert [name for name in re.findall(r"^    (.*)", listed, re.M) if not is_a_test(name, sources)] == []
@@ -193,6 +192,22 @@ def test_links_lead_somewhere():
             if heading:
                 names = map(name_of_heading, re.findall(r"^#+ .*", target.read_text(), re.M))
                 assert heading in names, f"{page}: {link}"
+
+
+def test_the_readme_leads_to_every_page():
+    linked = re.findall(r"\]\((docs/[^)#]+)\)", (REPO / TOUR).read_text().split("\n## The manual\n")[1])
+    pages = [page for page in PAGES if re.fullmatch(r"docs/(mount/|server/)?[^/]+", page)]
+    assert len(pages) > 15
+    assert set(pages) - set(linked) == set()
+
+
+def test_pages_that_installed_files_name_are_there():
+    """Users also keep copies of the units and manifests of earlier releases."""
+    patterns = ["docs/man/*", "debian/*.service", "debian/examples/*", "containers/*", "examples/**/*.y*ml"]
+    text = "".join(file.read_text() for pattern in patterns for file in REPO.glob(pattern) if file.is_file())
+    named = set(re.findall(r"docs/[\w/-]+\.md", text))
+    assert "docs/troubleshooting.md" in named
+    assert {*named, "docs/guides/containers.md", "docs/guides/replace-apache.md"} - set(PAGES) == set()
 
 
 def test_what_runs_elsewhere():

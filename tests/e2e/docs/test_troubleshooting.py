@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mistakes that people make, and what they are told. docs/troubleshooting.md quotes it."""
+"""The mistakes that people make, and what they are told. docs/troubleshooting.md has the messages that need more."""
 import errno
 import os
 import re
@@ -64,12 +64,12 @@ def test_every_message_is_in_the_sources():
 
 @pytest.fixture
 def expect(bench):
-    """expect(status, message, words..., then=): the program ends with the status, and says the message of the page
-    and what to do."""
+    """expect(status, message, words..., then=): the program ends with the status, and says the message and what to
+    do. The page must explain a message that gives no remedy."""
     quoted = [message for rows in read_topics().values() for message, _ in rows]
 
     def run(status, message, *words, then, **how):
-        assert message in quoted, f"{PAGE} lacks {message}"
+        assert then or message in quoted, f"{PAGE} lacks {message}"
         done = bench.run(list(words), check=False, **how)
         told = done.stdout + done.stderr
         assert done.returncode == status, told

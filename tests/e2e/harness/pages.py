@@ -3,7 +3,7 @@
 Each block of Markdown says what it is:
 
     console     `$ `, or with the name of a host `zk1$ ` and `zk1# `, begins a command, `> ` goes on
-                with it, everything else is what it prints
+                with it, everything else is what it prints. `each# ` is typed on zk1, zk2 and zk3 in turn
     sh          a script that prints nothing, or commands that another test runs (ELSEWHERE)
     ini FILE    the whole of a file, on every host; any language will do
     ini >>FILE  what is added to it
@@ -66,6 +66,7 @@ _EXAMPLES = re.compile(r"^\.Sh EXAMPLES\n(.*?)^\.Sh ", re.M | re.S)
 _DISPLAY = re.compile(r"^\.Bd -literal[^\n]*\n(.*?)^\.Ed$", re.M | re.S)
 _PROMPT = re.compile(r"^(?:\$|(\w+)[$#]) ")
 END = "--- done ---"
+MEMBERS = ["zk1", "zk2", "zk3"]
 
 
 @dataclass
@@ -137,4 +138,4 @@ def _read_console(text):
             steps[-1].command += f"\n{line.removeprefix('> ')}"
         else:
             steps[-1].expected.append(line)
-    return steps
+    return [replace(step, host=host) for step in steps for host in (MEMBERS if step.host == "each" else [step.host])]

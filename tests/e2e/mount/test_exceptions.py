@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The exceptions of docs/mount/corner-cases.md that no other test shows. If one of these fails, the page may promise more."""
+"""The exceptions of docs/mount that no other test shows. If one of these fails, the page may promise more."""
 import errno
 import fcntl
 import mmap

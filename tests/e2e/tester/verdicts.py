@@ -134,13 +134,13 @@ EXCUSES = [
     Excuse(
         "page_cache-reader-in-an-older-version",
         "mount/corner-cases.md",
-        "or while a [`page_cache`](#read-modes) reader is in an older version, only `read` is exact",
+        "and while a `page_cache` reader is in an older version",
         lambda f: reads_pages_beside_an_older_version(f) and is_cut_or_padded(f),
     ),
     Excuse(
         "page_cache-pages-of-an-emptied-file",
         "mount/corner-cases.md",
-        "those calls can return the earlier version until the descriptor's next `read`",
+        "`copy_file_range` can return the earlier version until the descriptor's next `read`",
         reads_pages_of_an_emptied_file,
     ),
     Excuse(
@@ -177,14 +177,14 @@ EXCUSES = [
     ),
     Excuse(
         "exclusive-create-is-empty-first",
-        "mount/corner-cases.md",
-        "**`cp` to a new name creates an empty file first**, as does every open with O_EXCL.",
+        "mount/semantics.md",
+        "`cp` to a new name creates an empty file first, as does every open with O_EXCL.",
         lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
         "new-file-is-empty-on-its-host",
-        "mount/corner-cases.md",
-        "The writer's host also reads a new file as it is being written",
+        "mount/semantics.md",
+        "A new file is the exception on the writer's own host, which can read it while it is being written",
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
