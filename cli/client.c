@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/hosts.h"
@@ -480,6 +481,7 @@ static void care_for_side(struct client *c)
 
 bool client_turn(struct client *c, int fd, int timeout_ms)
 {
+    zk_assert(c->batch == BATCH_NONE);
     if (client_has_persistent_watches(c) && (timeout_ms < 0 || timeout_ms > SIDE_LOOK_MS)) {
         timeout_ms = SIDE_LOOK_MS;
     }

@@ -32,6 +32,8 @@
 typedef void (*client_on_event)(void *arg, const char *state, const char *type, const char *path,
                                 int64_t zxid);
 
+enum client_batch { BATCH_NONE, BATCH_EMPTY, BATCH_CORKED };
+
 struct client {
     zhandle_t *zh;            /* NULL: closed */
     char *hosts;              /* as given to client_connect; NULL before that */
@@ -48,6 +50,7 @@ struct client {
     bool is_refused;      /* the login was: there is no session, and the next request begins one */
     bool is_adding_auth;  /* so a refusal is that of addauth's identity, not of the session's */
     bool is_expired; /* or refused for its credentials: the next request begins a new session */
+    enum client_batch batch;
     struct thread_queue arrivals;
     struct watch_list watches;
     char **ephemeral; /* paths of those that this session has made, as far as known; owned */
@@ -72,7 +75,7 @@ struct answer {
     char *data;          /* with a NUL behind it; of a create, the path that was made */
     int data_len;        /* -1: null */
     struct Stat stat;
-    struct String_vector names;
+    struct String_vector names; /* one allocation, with the strings */
     struct ACL_vector acl;
     zoo_op_result_t *results; /* libzookeeper's, of client_multi */
     char *watched;            /* the path at which a watch was asked for, or NULL */
@@ -130,6 +133,10 @@ struct answer *client_reconfig(struct client *c, const char *joining, const char
 struct answer *client_add_auth(struct client *c, const char *scheme, const char *auth);
 /* Later sessions show it too: to be called once the server has taken it. */
 void client_keep_auth(struct client *c, const char *scheme, const char *auth);
+
+/* The requests between these two calls are sent together. They must be reads, and the caller must not wait meanwhile. */
+void client_begin_batch(struct client *c);
+void client_end_batch(struct client *c);
 
 /* Waits for the answer and returns its rc. deadline_ms (monotonic, 0: none) gives CLIENT_TOO_LATE. */
 int client_wait(struct client *c, struct answer *a, int64_t deadline_ms);

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/assert.h"
 #include "common/xalloc.h"
 #include "cli/client.h"
 #include "cli/client_parts.h"
+#include "client/libzookeeper/cork.h"
 
 /* ---- completions: libzookeeper's thread ------------------------------------------------------ */
 
@@ -26,6 +28,20 @@ static void keep_data(struct answer *a, const char *data, int len)
 {
     a->data_len = data ? len : -1;
     a->data = xstrndup(data ? data : "", data && len > 0 ? (size_t)len : 0);
+}
+
+static void keep_names(struct answer *a, const struct String_vector *names)
+{
+    size_t size = (size_t)names->count * sizeof(char *);
+    for (int32_t i = 0; i < names->count; i++) {
+        size += strlen(names->data[i]) + 1;
+    }
+    a->names = (struct String_vector){ names->count, xmalloc(size) };
+    char *text = (char *)(a->names.data + names->count);
+    for (int32_t i = 0; i < names->count; i++) {
+        a->names.data[i] = text;
+        text = stpcpy(text, names->data[i]) + 1;
+    }
 }
 
 static void on_done(int rc, const void *data)
@@ -61,11 +77,7 @@ static void on_names(int rc, const struct String_vector *names, const struct Sta
     struct answer *a = (struct answer *)data;
     keep_stat(a, stat);
     if (names && names->count > 0) {
-        a->names.data = xcalloc((size_t)names->count, sizeof(char *));
-        a->names.count = names->count;
-        for (int32_t i = 0; i < names->count; i++) {
-            a->names.data[i] = xstrdup(names->data[i]);
-        }
+        keep_names(a, names);
     }
     arrive(a, rc);
 }
@@ -88,9 +100,30 @@ static void on_acl(int rc, struct ACL_vector *acl, struct Stat *stat, const void
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
+void client_begin_batch(struct client *c)
+{
+    zk_assert(c->batch == BATCH_NONE);
+    c->batch = BATCH_EMPTY;
+}
+
+void client_end_batch(struct client *c)
+{
+    if (c->batch == BATCH_CORKED) {
+        cork_end();
+    }
+    c->batch = BATCH_NONE;
+}
+
+/* Only the first request of a batch can renew the session, since that closes the handle. */
 static struct answer *begin(struct client *c)
 {
-    client_renew(c);
+    if (c->batch != BATCH_CORKED) {
+        client_renew(c);
+    }
+    if (c->batch == BATCH_EMPTY) {
+        cork_begin();
+        c->batch = BATCH_CORKED;
+    }
     struct answer *a = xcalloc(1, sizeof(*a));
     a->client = c;
     return a;
@@ -227,7 +260,7 @@ void answer_free(struct answer *a)
     free(a->data);
     free(a->results);
     free(a->watched);
-    deallocate_String_vector(&a->names);
+    free(a->names.data);
     deallocate_ACL_vector(&a->acl);
     free(a);
 }

@@ -6,6 +6,7 @@
 
 #include "common/xalloc.h"
 #include "cli/client_parts.h"
+#include "cli/tree_paths.h"
 #include "cli/tree_walk.h"
 #include "client/probe_connection.h"
 #include "common/proto/opcode.h"
@@ -212,24 +213,41 @@ int client_who_am_i(struct client *c, void (*fn)(void *arg, const char *scheme, 
 /* ---- quotas ---------------------------------------------------------------------------------- */
 
 /* op: getData or getChildren. path is the server's. */
-static int read_on_side(struct client *c, int32_t op, const char *path, struct sync_reply *reply)
+static int32_t queue_on_side(struct client *c, int32_t op, const char *path)
 {
     struct buf body = BUF_EMPTY;
     put_slice(&body, slice_of_str(path));
     put_bool(&body, false);
-    int rc = sync_session_call(&c->side, op, &body, reply);
+    int32_t xid = sync_session_queue(&c->side, op, &body);
     buf_fini(&body);
+    return xid;
+}
+
+static int await_on_side(struct client *c, int32_t xid, struct sync_reply *reply)
+{
+    int rc = sync_session_await(&c->side, xid, reply);
     return rc == SYNC_SESSION_LOST ? ZCONNECTIONLOSS : rc;
 }
 
+struct quota_reads {
+    int32_t limits_xid;
+    int32_t children_xid;
+};
+
+static struct quota_reads queue_quota_reads(struct client *c, const char *dir)
+{
+    char *limits_path = tree_path_join(dir, QUOTA_LIMITS_NAME);
+    int32_t limits_xid = queue_on_side(c, OP_GET_DATA, limits_path);
+    free(limits_path);
+    return (struct quota_reads){ limits_xid, queue_on_side(c, OP_GET_CHILDREN, dir) };
+}
+
 /* Reports the quota that dir, a path below QUOTA_ROOT, holds; or else adds dir's children to pending. Quotas do not nest. */
-static int visit_quota_dir(struct client *c, const char *dir, struct path_list *pending,
-                           client_quota_fn fn, void *arg)
+static int visit_quota_dir(struct client *c, const char *dir, struct quota_reads reads,
+                           struct path_list *pending, client_quota_fn fn, void *arg)
 {
     struct sync_reply reply;
-    char *limits_path = tree_path_join(dir, QUOTA_LIMITS_NAME);
-    int rc = read_on_side(c, OP_GET_DATA, limits_path, &reply);
-    free(limits_path);
+    int rc = await_on_side(c, reads.limits_xid, &reply);
     if (rc == ZOK) {
         struct slice text = wire_slice(&reply.body);
         struct quota_limits limits = QUOTA_NO_LIMITS;
@@ -241,7 +259,7 @@ static int visit_quota_dir(struct client *c, const char *dir, struct path_list *
         return ZOK;
     }
     if (rc == ZNONODE) {
-        rc = read_on_side(c, OP_GET_CHILDREN, dir, &reply);
+        rc = await_on_side(c, reads.children_xid, &reply);
     }
     int32_t count = rc == ZOK ? wire_int(&reply.body) : 0;
     for (int32_t i = 0; i < count; i++) {
@@ -254,6 +272,22 @@ static int visit_quota_dir(struct client *c, const char *dir, struct path_list *
             xasprintf("%s/%.*s", dir, (int)name.len, (const char *)name.data);
     }
     return rc == ZNONODE ? ZOK : rc;
+}
+
+/* Breadth first. tree_walk.h cannot serve here: the quotas are outside the main session's chroot. */
+static int visit_quota_dirs(struct client *c, struct path_list *pending, client_quota_fn fn,
+                            void *arg)
+{
+    enum { WINDOW_DIRS = 128 };
+    struct quota_reads reads[WINDOW_DIRS] = { 0 };
+    int rc = ZOK;
+    for (size_t i = 0, queued = 0; i < pending->count && rc == ZOK; i++) {
+        for (; queued < pending->count && queued < i + WINDOW_DIRS; queued++) {
+            reads[queued % WINDOW_DIRS] = queue_quota_reads(c, pending->path[queued]);
+        }
+        rc = visit_quota_dir(c, pending->path[i], reads[i % WINDOW_DIRS], pending, fn, arg);
+    }
+    return rc;
 }
 
 /* Saves the side session in the usual case. */
@@ -275,10 +309,7 @@ int client_list_quotas(struct client *c, const char *path, client_quota_fn fn, v
     pending.path[0] = xasprintf("%s%s%s", QUOTA_ROOT, c->chroot, path[1] ? path : "");
     int rc = ZOK;
     if (!lacks_quotas(c, pending.path[0])) {
-        rc = borrow_side(c) ? ZOK : ZCONNECTIONLOSS;
-        for (size_t i = 0; i < pending.count && rc == ZOK; i++) {
-            rc = visit_quota_dir(c, pending.path[i], &pending, fn, arg);
-        }
+        rc = borrow_side(c) ? visit_quota_dirs(c, &pending, fn, arg) : ZCONNECTIONLOSS;
         give_back_side(c);
     }
     path_list_free(&pending);

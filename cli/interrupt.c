@@ -47,6 +47,14 @@ bool interrupt_take(void)
     return taken;
 }
 
+bool interrupt_check(void)
+{
+    if (is_enabled) {
+        interrupt_poll(NULL, 0, 0); /* with a ready descriptor, ppoll would deliver no signal */
+    }
+    return interrupt_take();
+}
+
 bool interrupt_take_wakeup(void)
 {
     bool taken = was_woken;

@@ -15,6 +15,8 @@ void interrupt_enable(void);
 int interrupt_poll(struct pollfd *fds, nfds_t count, int timeout_ms);
 /* Has there been a ^C since the last call? */
 bool interrupt_take(void);
+/* interrupt_take for a caller that does not poll. */
+bool interrupt_check(void);
 /* Has any signal ended a poll since the last call? After SIGCONT or SIGWINCH the terminal has to be drawn anew. */
 bool interrupt_take_wakeup(void);
 

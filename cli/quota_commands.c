@@ -13,6 +13,7 @@
 #include "cli/command_table.h"
 #include "cli/print.h"
 #include "common/proto/quota_text.h"
+#include "cli/tree_paths.h"
 #include "cli/tree_walk.h"
 
 /* The path under which a quota's two znodes are. The caller frees. */
@@ -165,7 +166,7 @@ static enum cli_status check_others(struct cli *cli, const char *path, const cha
     struct search search = { .own = dir };
     char *failed = NULL;
     const char *where = "child";
-    int rc = tree_walk(&cli->client, dir, false, look_for_limits, &search, &failed);
+    int rc = tree_paths_visit(&cli->client, dir, false, look_for_limits, &search, &failed);
     free(failed);
     if (!search.found && (rc == ZOK || rc == ZNONODE)) {
         where = "parent";

@@ -10,7 +10,7 @@
 #include "cli/command_table.h"
 #include "cli/data_file.h"
 #include "cli/print.h"
-#include "cli/tree_walk.h"
+#include "cli/tree_paths.h"
 
 /* `get path watch` of ZooKeeper 3.4. */
 static bool wants_watch(const char *name, const char *usage, const struct command_args *args)
@@ -101,7 +101,8 @@ static enum cli_status list_tree(struct cli *cli, const char *path, bool watch)
 {
     json_t *names = cli->has_json ? json_array() : NULL;
     char *failed = NULL;
-    int rc = tree_walk(&cli->client, path, watch, names ? add_name : print_name, names, &failed);
+    int rc =
+        tree_paths_visit(&cli->client, path, watch, names ? add_name : print_name, names, &failed);
     if (rc != ZOK) {
         json_decref(names);
         enum cli_status status = cli_refuse(cli, rc, failed);

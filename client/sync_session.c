@@ -152,9 +152,9 @@ static bool transfer(struct sync_session *s)
     return sync_session_receive(s);
 }
 
-static int await_reply(struct sync_session *s, int32_t xid, struct sync_reply *reply)
+int sync_session_await(struct sync_session *s, int32_t xid, struct sync_reply *reply)
 {
-    while (transfer(s)) {
+    for (bool is_open = sync_session_is_open(s); is_open; is_open = transfer(s)) {
         while (sync_session_next_reply(s, reply)) {
             if (reply->header.xid == xid) {
                 return reply->header.err;
@@ -206,14 +206,14 @@ bool sync_session_resume(struct sync_session *s, int fd, const struct connection
 int sync_session_call(struct sync_session *s, int32_t op, const struct buf *body,
                       struct sync_reply *reply)
 {
-    return await_reply(s, sync_session_queue(s, op, body), reply);
+    return sync_session_await(s, sync_session_queue(s, op, body), reply);
 }
 
 int sync_session_auth(struct sync_session *s, const char *scheme, const char *credentials)
 {
     struct sync_reply reply;
     client_frame_put_auth(&s->out, scheme, slice_of_str(credentials));
-    return await_reply(s, XID_AUTH, &reply);
+    return sync_session_await(s, XID_AUTH, &reply);
 }
 
 void sync_session_close(struct sync_session *s)

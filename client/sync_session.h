@@ -82,6 +82,8 @@ int sync_session_call(struct sync_session *s, int32_t op, const struct buf *body
                       struct sync_reply *reply);
 /* The same for addauth. */
 int sync_session_auth(struct sync_session *s, const char *scheme, const char *credentials);
+/* The same for a request of sync_session_queue. Discards the replies to earlier ones. */
+int sync_session_await(struct sync_session *s, int32_t xid, struct sync_reply *reply);
 
 /* ---- non-blocking calls, on an open session --------------------------------------------------- */
 

@@ -20,10 +20,14 @@ libzookeeper-version:
 $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
 
 # The library without its threading module. Its socket calls go to client/libzookeeper/transport.c, and so do its calls
-# of three serialize_ functions; the object that defines those functions keeps its names.
+# of three serialize_ functions; the object that defines those functions keeps its names. Its calls of
+# adaptor_send_queue go to cork.c; objcopy ignores a missing symbol, so nm checks for that one.
 $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
+	@$(CROSS)nm -u $(ZOOKEEPER_A) | grep -qw adaptor_send_queue || \
+		{ echo 'libzookeeper does not call adaptor_send_queue; see docs/dev/libzookeeper.md' >&2; exit 1; }
 	@$(OBJCOPY) $(foreach f,send recv poll close getaddrinfo,--redefine-sym $(f)=transport_$(f)) \
+		--redefine-sym adaptor_send_queue=cork_send_queue \
 		--redefine-sym serialize_CreateRequest=transport_serialize_create \
 		--redefine-sym serialize_GetDataRequest=transport_serialize_get \
 		--redefine-sym serialize_SetWatches=transport_serialize_watches $(ZOOKEEPER_A) $@ $(or_missing)

@@ -245,6 +245,15 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
     }
     short asked = its->events;
     bool has_input = asked & POLLIN && connection_has_input(c);
+    if (has_input && asked == POLLIN) {
+        /* The I/O thread polls before each reply. Its wake-up pipe can wait until the buffer is empty. */
+        connection_flush(c);
+        for (nfds_t i = 0; i < count; i++) {
+            fds[i].revents = 0;
+        }
+        its->revents = POLLIN;
+        return 1;
+    }
     int ready;
     bool is_ours; /* room, for which the library has not asked */
     do {

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A proxy that answers chosen requests as an overloaded server does."""
+import struct
+
+from . import rawzk
+from .tap import Tap
+
+THROTTLED = struct.pack(">i", -127)
+
+
+class ThrottlingTap(Tap):
+    """Replaces the requests for which throttles(op) is true by a read, and the reply to that by THROTTLEDOP."""
+
+    def __init__(self, bench, target_port):
+        self.throttles = lambda op: False
+        self.throttled = 0
+        self._xids = set()
+        super().__init__(bench, target_port)
+
+    def _pump(self, source, sink, is_request):
+        with source.makefile("rb") as frames:
+            rewrite = bytes  # the first frame has no header
+            try:
+                while len(head := frames.read(4)) == 4:
+                    frame = rewrite(frames.read(struct.unpack(">i", head)[0]))
+                    sink.sendall(struct.pack(">i", len(frame)) + frame)
+                    rewrite = self._rewrite_request if is_request else self._rewrite_reply
+            except OSError:
+                pass
+        self._close_all()
+
+    def _rewrite_request(self, frame):
+        xid, op = struct.unpack(">ii", frame[:8])
+        if xid <= 0 or not self.throttles(op):
+            return frame
+        self.throttled += 1
+        self._xids.add(frame[:4])
+        return frame[:4] + struct.pack(">ii", rawzk.EXISTS, 1) + b"/\0"
+
+    def _rewrite_reply(self, frame):
+        return frame[:12] + THROTTLED if frame[:4] in self._xids else frame
