@@ -21,6 +21,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/mount.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/refetch.h"
