@@ -16,7 +16,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/options/option_table.h"
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 #include "client/auth_file.h"
 
 enum {

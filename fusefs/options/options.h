@@ -71,7 +71,7 @@ struct fusefs_options {
     int recheck_time_ms; /* how often cached znodes are looked at without a watch's word, see recheck.h; 0: never */
     int idle_time_ms;   /* what nobody has used for so long is let go, see eviction.h; 0: never */
     int announce;       /* enum fusefs_announce */
-    char *scratch;      /* owned: patterns, see scratch_pattern.h; "off": no scratch files */
+    char *scratch;      /* owned: patterns, see names.h; "off": no scratch files */
     char *replacers;    /* owned: programs, see replacer.h; "off": none */
     int scratch_max;    /* bytes of memory for them */
     int control;        /* enum fusefs_control */

@@ -7,7 +7,7 @@
 
 #include "common/clock.h"
 #include "common/process.h"
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 
 /* Of proc(5)'s fields behind the name: state is the first, starttime this one. */
 enum { STARTTIME_FIELD = 20 };
@@ -24,7 +24,7 @@ int64_t replacer_started_ms(const char *programs, pid_t thread)
         return -1;
     }
     *end = '\0';
-    if (!scratch_pattern_match(programs, name + 1, true)) {
+    if (!names_match(programs, name + 1, true)) {
         return -1;
     }
     const char *field = end + 1;
@@ -46,7 +46,7 @@ bool replacer_edits_in_place(pid_t thread)
         return false;
     }
     for (size_t at = 0; at < sizeof(arguments); at += strlen(arguments + at) + 1) {
-        if (scratch_pattern_match("-i.tmp:-[!-]*i.tmp:--in-place=.tmp", arguments + at, false)) {
+        if (names_match("-i.tmp:-[!-]*i.tmp:--in-place=.tmp", arguments + at, false)) {
             return true;
         }
     }

@@ -6,7 +6,7 @@
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/compat/scratch.h"
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 
@@ -42,7 +42,7 @@ const struct compat_hooks compat_hook_table = {
     .are_pages_current = page_cache_is_current,
     .is_size_exempt = scratch_is_session,
     .is_shown_read_only = scratch_is_vim_probe,
-    .scratch_origin = scratch_pattern_origin,
+    .scratch_origin = names_origin,
     .scratch_due_in_ms = scratch_due_in_ms,
     .query_processes = query_processes,
     .note_exit = note_exit,

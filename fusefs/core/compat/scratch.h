@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_COMPAT_SCRATCH_H
 
 /*
- * Scratch files: the swap files, backups and temporary copies of editors and tools, recognized by name (scratch_pattern.h). While
+ * Scratch files: the swap files, backups and temporary copies of editors and tools, recognized by name (names.h). While
  * in use they are in-memory files (memfile.h) that only this mount shows. One that is neither renamed nor deleted is stored:
  *
  *      closed and unused for a moment    at once; if only its creator would use it, as soon as that exits

@@ -8,7 +8,7 @@
 #include "fusefs/core/actions.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/events.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -41,8 +41,8 @@ static void note_edited(const struct request *r, const struct op *op)
 {
     struct core *core = r->core;
     bool is_swap_file = !r->results && core->session.is_connected &&
-                        scratch_pattern_match(SCRATCH_SESSION_PATTERNS, op->name, false) &&
-                        scratch_pattern_match(core->options->scratch, op->name, false);
+                        names_match(SCRATCH_SESSION_PATTERNS, op->name, false) &&
+                        names_match(core->options->scratch, op->name, false);
     const struct inode *dir = is_swap_file ? find_dir(core, op->ino) : NULL;
     for (int i = 0; dir; i++) {
         char *path = deferred_create_origin(core, dir, op->name, i);

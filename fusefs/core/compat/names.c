@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 
 #include <fnmatch.h>
 #include <limits.h>
@@ -15,7 +15,7 @@ static bool ends_random(const char *pattern, size_t len)
     return len >= tail && memcmp(pattern + len - tail, random_part, tail) == 0;
 }
 
-bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkstemp)
+bool names_match(const char *patterns, const char *name, bool is_mkstemp)
 {
     bool is_off = strcmp(patterns, "off") == 0;
     for (const char *p = patterns; !is_off && *p;) {
@@ -33,7 +33,7 @@ bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkste
     return false;
 }
 
-char *scratch_pattern_origin(const char *name)
+char *names_origin(const char *name)
 {
     size_t len = strlen(name);
     const char *dot = strrchr(name, '.');

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef FUSEFS_CORE_COMPAT_SCRATCH_PATTERN_H
-#define FUSEFS_CORE_COMPAT_SCRATCH_PATTERN_H
+#ifndef FUSEFS_CORE_COMPAT_NAMES_H
+#define FUSEFS_CORE_COMPAT_NAMES_H
 
 /* Which names are those of scratch files, by the list of option scratch=. PURE. */
 #include <stdbool.h>
@@ -22,10 +22,10 @@
 
 /* Whether one of the patterns matches. One that ends in ?????? stands for what mkstemp(3) makes up: it
  * matches only what is created as mkstemp does, since any word of six letters would fit. */
-bool scratch_pattern_match(const char *patterns, const char *name, bool is_mkstemp);
+bool names_match(const char *patterns, const char *name, bool is_mkstemp);
 
 /* Returns the name of the file that a scratch file of this name is about, by the habits of those programs: f~, f.~1~, f.tmp,
  * #f#, .f.swp, .f.un~ and .f.AbCdEf are about f; the last three may also be about .f. The caller frees it. NULL: the name says none. */
-char *scratch_pattern_origin(const char *name);
+char *names_origin(const char *name);
 
 #endif

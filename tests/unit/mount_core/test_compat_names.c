@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fusefs/core/compat/scratch_pattern.h"
+#include "fusefs/core/compat/names.h"
 
 static void test_names_of_editors_and_tools(void **state)
 {
@@ -20,10 +20,10 @@ static void test_names_of_editors_and_tools(void **state)
     static const char *const plain[] = { "app.conf", ".app.conf", "app.conf.lock", "4914", "swp",
                                          "~x",       "#x",        ".profile",      "tmp",  "off" };
     for (size_t i = 0; i < sizeof(scratch) / sizeof(scratch[0]); i++) {
-        assert_true(scratch_pattern_match(SCRATCH_PATTERNS, scratch[i], false));
+        assert_true(names_match(SCRATCH_PATTERNS, scratch[i], false));
     }
     for (size_t i = 0; i < sizeof(plain) / sizeof(plain[0]); i++) {
-        assert_false(scratch_pattern_match(SCRATCH_PATTERNS, plain[i], true));
+        assert_false(names_match(SCRATCH_PATTERNS, plain[i], true));
     }
 }
 
@@ -31,12 +31,12 @@ static void test_random_names_only_as_mkstemp_makes_them(void **state)
 {
     (void)state;
     static const char *const names[] = { "sedary12", ".app.conf.Xy12ab", "XXab12CD" };
-    assert_false(scratch_pattern_match(SCRATCH_PATTERNS, names[0], true));
+    assert_false(names_match(SCRATCH_PATTERNS, names[0], true));
     for (size_t i = 1; i < 3; i++) {
-        assert_true(scratch_pattern_match(SCRATCH_PATTERNS, names[i], true));
-        assert_false(scratch_pattern_match(SCRATCH_PATTERNS, names[i], false));
+        assert_true(names_match(SCRATCH_PATTERNS, names[i], true));
+        assert_false(names_match(SCRATCH_PATTERNS, names[i], false));
     }
-    assert_false(scratch_pattern_match(SCRATCH_PATTERNS, "sedentary", false));
+    assert_false(names_match(SCRATCH_PATTERNS, "sedentary", false));
 }
 
 static void test_who_goes_on_with_them(void **state)
@@ -44,20 +44,20 @@ static void test_who_goes_on_with_them(void **state)
     (void)state;
     static const char *const own[] = { "app.conf~", ".goutputstream-4K2", "config.lock" };
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
-        assert_true(scratch_pattern_match(SCRATCH_OWN_PATTERNS, own[i], false));
+        assert_true(names_match(SCRATCH_OWN_PATTERNS, own[i], false));
     }
-    assert_false(scratch_pattern_match(SCRATCH_OWN_PATTERNS, "app.conf.tmp", false));
+    assert_false(names_match(SCRATCH_OWN_PATTERNS, "app.conf.tmp", false));
 }
 
 static void test_own_list_and_off(void **state)
 {
     (void)state;
-    assert_true(scratch_pattern_match("a*:*.new", "x.new", false));
-    assert_true(scratch_pattern_match("a*:*.new", "ab", false));
-    assert_false(scratch_pattern_match("a*:*.new", "x~", false));
-    assert_false(scratch_pattern_match("off", "off", true));
-    assert_false(scratch_pattern_match("off", "x~", true));
-    assert_false(scratch_pattern_match("::", "x~", true));
+    assert_true(names_match("a*:*.new", "x.new", false));
+    assert_true(names_match("a*:*.new", "ab", false));
+    assert_false(names_match("a*:*.new", "x~", false));
+    assert_false(names_match("off", "off", true));
+    assert_false(names_match("off", "x~", true));
+    assert_false(names_match("::", "x~", true));
 }
 
 static void test_whose_scratch_file_it_is(void **state)
@@ -79,7 +79,7 @@ static void test_whose_scratch_file_it_is(void **state)
         { ".tmp", NULL },
     };
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        char *origin = scratch_pattern_origin(names[i][0]);
+        char *origin = names_origin(names[i][0]);
         assert_true(names[i][1] ? origin && strcmp(origin, names[i][1]) == 0 : !origin);
         free(origin);
     }
