@@ -14,7 +14,7 @@
  *      step/      a step's input and output: FUSE requests, ZooKeeper requests, actions
  *      read/      fills and refreshes the cache
  *      file/      open files, commits, deferred creates, writeback
- *      compat/    for particular programs and kernels: scratch files, replacers, the page cache
+ *      compat/    for particular programs and kernels: decisions by name (names.h), scratch files, replacers, the page cache
  *      notify/    kernel invalidation, inotify events, poll, cache eviction
  *      lock/      cluster-wide locks
  *      reply/     checks and replies that the next two share

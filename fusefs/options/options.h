@@ -20,9 +20,6 @@ struct option_row;
  * leaves attributes of this kind to privileged processes. */
 #define FUSEFS_WRITABLE_ATTRIBUTE "trusted.zkfs.rw"
 
-/* The default of replacers: names as /proc/PID/comm has them, or patterns, each but the last followed by a colon. */
-#define REPLACERS "install:cp:mv:tar"
-
 enum fusefs_offline {
     FUSEFS_OFFLINE_STALE, /* without a server: what is cached stays readable, writes fail */
     FUSEFS_OFFLINE_ERROR, /* without a server: everything fails */

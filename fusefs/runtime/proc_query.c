@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the core's process queries against proc(5). A query can block on the process. */
 #include "common/process.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/runtime/caller.h"
 #include "fusefs/runtime/descriptor.h"
@@ -37,7 +38,7 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
     case PROC_QUERY_IS_ALIVE:
         return process_is_alive(p->thread);
     case PROC_QUERY_IS_UMOUNT:
-        return process_is_named(p->thread, "umount");
+        return process_is_named(p->thread, UNMOUNT_PROGRAM);
     case PROC_QUERY_ONLY_READS:
         return caller_only_reads(p->thread);
     case PROC_QUERY_IS_SAME_PROCESS:

@@ -46,7 +46,7 @@ bool replacer_edits_in_place(pid_t thread)
         return false;
     }
     for (size_t at = 0; at < sizeof(arguments); at += strlen(arguments + at) + 1) {
-        if (names_match("-i.tmp:-[!-]*i.tmp:--in-place=.tmp", arguments + at, false)) {
+        if (names_is_in_place_argument(arguments + at)) {
             return true;
         }
     }

@@ -3,10 +3,10 @@
 
 #include "common/list.h"
 #include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/compat/replacers.h"
 #include "fusefs/core/compat/scratch.h"
-#include "fusefs/core/compat/names.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 
@@ -31,6 +31,11 @@ static void note_exit(struct core *core, pid_t thread)
 static bool has_pending(const struct core *core)
 {
     return !list_is_empty(&core->unlinks->all);
+}
+
+bool compat_keeps_pages(const struct inode *inode, bool is_selected)
+{
+    return handle_keeps_pages(inode, is_selected || names_needs_new_inode(inode->path));
 }
 
 const struct compat_hooks compat_hook_table = {

@@ -25,9 +25,6 @@ struct op;
 /* Whether a rename to this name makes a scratch file. */
 bool scratch_is_name(const struct core *core, const char *name);
 
-/* Whether programs also rename a file to this name to claim it, which other hosts must see at once. */
-bool scratch_may_be_claim(const char *name);
-
 /* Whether the name is a scratch name, and also that of a lock file, NAME.lock. */
 bool scratch_is_lock(const struct core *core, const char *name);
 

@@ -26,7 +26,7 @@ struct compat_hooks {
     /* In-memory files: compat/scratch.h. */
     bool (*is_size_exempt)(const struct inode *inode); /* it may outgrow a znode */
     bool (*is_shown_read_only)(const struct inode *inode);
-    char *(*scratch_origin)(const char *name);
+    char *(*scratch_origin)(const char *name, int index);
     int64_t (*scratch_due_in_ms)(struct memfile *s, int64_t now_ms);
 
     /* The writeback timer: compat/scratch.h, compat/deferred_unlink.h. */

@@ -430,13 +430,7 @@ static const struct zk_write_ops create_ops = { create_again, read_back, on_writ
 char *deferred_create_origin(const struct core *core, const struct inode *dir, const char *name,
                              int index)
 {
-    char *origin = index < 2 ? core->compat->scratch_origin(name) : NULL;
-    if (origin && index == 1) {
-        /* vim and rsync add no second dot to a name that begins with one. */
-        char *dotted = name[0] == '.' && origin[0] != '.' ? xasprintf(".%s", origin) : NULL;
-        free(origin);
-        origin = dotted;
-    }
+    char *origin = core->compat->scratch_origin(name, index);
     char *path = origin && name_check(origin) == 0 ? name_join(dir->path, origin) : NULL;
     free(origin);
     return path;

@@ -41,7 +41,7 @@ static void note_edited(const struct request *r, const struct op *op)
 {
     struct core *core = r->core;
     bool is_swap_file = !r->results && core->session.is_connected &&
-                        names_match(SCRATCH_SESSION_PATTERNS, op->name, false) &&
+                        names_is_session_file(op->name) &&
                         names_match(core->options->scratch, op->name, false);
     const struct inode *dir = is_swap_file ? find_dir(core, op->ino) : NULL;
     for (int i = 0; dir; i++) {

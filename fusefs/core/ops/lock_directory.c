@@ -7,6 +7,7 @@
 #include "client/base/ensemble.h"
 #include "common/log.h"
 #include "common/xalloc.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
@@ -15,13 +16,8 @@ enum { RETRY_MS = 200 };
 
 const struct inode *lock_directory_find_file(const struct core *core, const char *path)
 {
-    static const char suffix[] = ".lock";
-    size_t len = strlen(path);
-    if (len <= strlen(suffix) || strcmp(path + len - strlen(suffix), suffix) != 0) {
-        return NULL;
-    }
-    char *name = xstrndup(path, len - strlen(suffix));
-    const struct inode *file = core_find_path(core, name);
+    char *name = names_locked_path(path);
+    const struct inode *file = name ? core_find_path(core, name) : NULL;
     free(name);
     return file;
 }

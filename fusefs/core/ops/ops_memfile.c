@@ -11,6 +11,7 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/deferred_unlink.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/core/compat/scratch.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/events.h"
@@ -101,8 +102,9 @@ static bool may_create(struct request *r, const struct op *op, struct inode *dir
 /* Returns the path of NAME for the lock file NAME.lock. The caller frees it. */
 static char *original_path(const struct inode *dir, const char *name)
 {
-    char *path = name_join(dir->path, name);
-    *strrchr(path, '.') = '\0';
+    char *lock = name_join(dir->path, name);
+    char *path = names_locked_path(lock);
+    free(lock);
     return path;
 }
 

@@ -44,9 +44,9 @@ static void test_who_goes_on_with_them(void **state)
     (void)state;
     static const char *const own[] = { "app.conf~", ".goutputstream-4K2", "config.lock" };
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
-        assert_true(names_match(SCRATCH_OWN_PATTERNS, own[i], false));
+        assert_true(names_is_private_to_creator(own[i]));
     }
-    assert_false(names_match(SCRATCH_OWN_PATTERNS, "app.conf.tmp", false));
+    assert_false(names_is_private_to_creator("app.conf.tmp"));
 }
 
 static void test_own_list_and_off(void **state)
@@ -79,7 +79,7 @@ static void test_whose_scratch_file_it_is(void **state)
         { ".tmp", NULL },
     };
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        char *origin = names_origin(names[i][0]);
+        char *origin = names_origin(names[i][0], 0);
         assert_true(names[i][1] ? origin && strcmp(origin, names[i][1]) == 0 : !origin);
         free(origin);
     }

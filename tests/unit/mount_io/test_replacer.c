@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "fusefs/core/compat/names.h"
 #include "fusefs/options/options.h"
 #include "fusefs/runtime/replacer.h"
 #include "tests/lib/timeout.h"
