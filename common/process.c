@@ -78,6 +78,29 @@ bool process_is_named(pid_t pid, const char *name)
            comm[len] == '\n';
 }
 
+bool process_parse_stat(const char *text, struct process_stat *out)
+{
+    const char *name = strchr(text, '(');
+    const char *end = name ? strrchr(name, ')') : NULL; /* the name may contain parentheses */
+    long long ticks = 0;
+    if (!end ||
+        sscanf(end,
+               ") %c %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lld",
+               &out->state, &out->parent, &out->group, &ticks) != 4) {
+        return false;
+    }
+    snprintf(out->name, sizeof(out->name), "%.*s", (int)(end - name - 1), name + 1);
+    out->started_ticks = ticks;
+    out->started_ms = ticks * 1000 / sysconf(_SC_CLK_TCK);
+    return true;
+}
+
+bool process_read_stat(pid_t pid, struct process_stat *out)
+{
+    char text[PROCESS_LINE_BYTES];
+    return process_read(pid, "stat", text, sizeof(text)) && process_parse_stat(text, out);
+}
+
 static bool visit_descriptors(DIR *dir, int most, process_descriptor_fn see, void *arg)
 {
     for (;;) {

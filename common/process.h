@@ -8,6 +8,7 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 enum { PROCESS_LINE_BYTES = 512 };
@@ -22,6 +23,21 @@ pid_t process_of_thread(pid_t thread);
 bool process_is_alive(pid_t pid);
 /* Whether /proc/PID/comm says so. */
 bool process_is_named(pid_t pid, const char *name);
+
+/* Fields of /proc/PID/stat. */
+struct process_stat {
+    char name[64];
+    char state; /* R, S, T, Z ... */
+    pid_t parent;
+    pid_t group;
+    int64_t started_ticks; /* since the boot */
+    int64_t started_ms;    /* the same */
+};
+
+/* Parses the text of that file. False: the text is malformed. */
+bool process_parse_stat(const char *text, struct process_stat *out);
+/* False: unknown, as for process_read. */
+bool process_read_stat(pid_t pid, struct process_stat *out);
 
 /* Takes a descriptor, and the beginning of what it stands for: "/etc/hosts", "anon_inode:inotify". False ends the search. */
 typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);

@@ -20,7 +20,6 @@ int thread_queue_init(struct thread_queue *q)
     pthread_mutex_init(&q->lock, NULL);
     q->first = NULL;
     q->last = &q->first;
-    q->count = 0;
     q->closed = false;
     q->is_slept_on = false;
     return 0;
@@ -51,7 +50,6 @@ static void push_locked(struct thread_queue *q, struct queue_item *item)
     item->next = NULL;
     *q->last = item;
     q->last = &item->next;
-    q->count++;
     if (was_empty) {
         wake_locked(q);
     }
@@ -80,7 +78,6 @@ static struct queue_item *take_locked(struct thread_queue *q)
     struct queue_item *chain = q->first;
     q->first = NULL;
     q->last = &q->first;
-    q->count = 0;
     return chain;
 }
 
@@ -128,12 +125,4 @@ bool thread_queue_is_closed(struct thread_queue *q)
     bool closed = q->closed;
     pthread_mutex_unlock(&q->lock);
     return closed;
-}
-
-size_t thread_queue_count(struct thread_queue *q)
-{
-    pthread_mutex_lock(&q->lock);
-    size_t count = q->count;
-    pthread_mutex_unlock(&q->lock);
-    return count;
 }

@@ -20,7 +20,6 @@ struct thread_queue {
     pthread_cond_t ready;
     struct queue_item *first; /* by lock */
     struct queue_item **last; /* by lock; where the next item is linked */
-    size_t count;             /* by lock */
     bool closed;              /* by lock */
     bool is_slept_on;         /* by lock: the receiver does not look at the descriptor */
     int event_fd;
@@ -41,7 +40,6 @@ struct queue_item *thread_queue_pop_all(struct thread_queue *q);
 /* Wakes the receivers; pushed items are still delivered. */
 void thread_queue_close(struct thread_queue *q);
 bool thread_queue_is_closed(struct thread_queue *q);
-size_t thread_queue_count(struct thread_queue *q);
 static inline int thread_queue_fd(const struct thread_queue *q)
 {
     return q->event_fd;

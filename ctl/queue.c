@@ -183,23 +183,16 @@ static int store_record(const char *queue, const char *path, const struct report
 /* The pid, the start time, the boot id and the PID namespace, since pids are used again. Empty if the process has exited, or /proc does not show it. */
 static void describe_process(pid_t pid, char out[REPORT_PROCESS_BYTES])
 {
-    char line[PROCESS_LINE_BYTES];
-    char state = 'Z';
-    char start[21];
-    const char *fields = process_read(pid, "stat", line, sizeof(line)) ? strrchr(line, ')') : NULL;
+    struct process_stat found;
     out[0] = '\0';
-    if (fields &&
-        sscanf(fields,
-               ") %c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %20s",
-               &state, start) == 2 &&
-        state != 'Z') {
+    if (process_read_stat(pid, &found) && found.state != 'Z') {
         struct buf boot = BUF_EMPTY;
         (void)files_read_path("/proc/sys/kernel/random/boot_id", &boot);
         char *id = buf_take_str(&boot);
         struct stat space = { 0 };
         (void)stat("/proc/self/ns/pid", &space);
-        snprintf(out, REPORT_PROCESS_BYTES, "%d %s %.36s %u", (int)pid, start, id,
-                 (unsigned)space.st_ino);
+        snprintf(out, REPORT_PROCESS_BYTES, "%d %lld %.36s %u", (int)pid,
+                 (long long)found.started_ticks, id, (unsigned)space.st_ino);
         free(id);
     }
 }

@@ -191,9 +191,8 @@ static void on_interrupt(int number)
 
 static bool is_stopped(pid_t pid)
 {
-    char line[PROCESS_LINE_BYTES];
-    const char *state = process_read(pid, "stat", line, sizeof(line)) ? strrchr(line, ')') : NULL;
-    return state && strncmp(state, ") T", 3) == 0;
+    struct process_stat found;
+    return process_read_stat(pid, &found) && found.state == 'T';
 }
 
 /* Writes the errno plus one to the eventfd. */

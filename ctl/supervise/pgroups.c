@@ -43,19 +43,15 @@ struct process {
 
 static bool read_process(pid_t pid, struct process *out)
 {
-    enum { FIELDS_FROM_SESSION_TO_START = 16 };
-    char text[PROCESS_LINE_BYTES];
-    char *rest = process_read(pid, "stat", text, sizeof(text)) ? strrchr(text, ')') : NULL;
-    if (!rest || strlen(rest) < strlen(") S 1 1")) {
+    struct process_stat found;
+    if (!process_read_stat(pid, &found)) {
         return false;
     }
-    *out = (struct process){ .pid = pid, .state = rest[2] };
-    out->parent = (pid_t)strtol(rest + 3, &rest, 10);
-    out->group = (pid_t)strtol(rest, &rest, 10);
-    for (int i = 0; i < FIELDS_FROM_SESSION_TO_START; i++) {
-        (void)strtoll(rest, &rest, 10);
-    }
-    out->started_ms = strtoll(rest, NULL, 10) * 1000 / sysconf(_SC_CLK_TCK);
+    *out = (struct process){ .pid = pid,
+                             .group = found.group,
+                             .parent = found.parent,
+                             .state = found.state,
+                             .started_ms = found.started_ms };
     out->parent_group = out->parent > 0 ? getpgid(out->parent) : -1;
     return true;
 }

@@ -200,13 +200,9 @@ pid_t fusefs_find_daemon(int state_fd)
         helper = header->helpers[(header->next_helper - 1) % JOURNAL_HELPERS];
     }
     free(header);
-    char stat[128];
-    int parent = 0;
-    if (helper <= 0 || !process_read(helper, "stat", stat, sizeof(stat)) ||
-        sscanf(stat, "%*d (zkfs-events) %*c %d", &parent) != 1) {
-        return 0;
-    }
-    return parent;
+    struct process_stat found;
+    bool is_helper = process_read_stat(helper, &found) && strcmp(found.name, "zkfs-events") == 0;
+    return is_helper ? found.parent : 0;
 }
 
 char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, bool is_complete)

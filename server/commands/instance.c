@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/process.h"
 #include "common/xalloc.h"
 
 #define CONFIG_NAME "zoo.cfg"
@@ -127,13 +128,14 @@ static bool is_running(pid_t pid)
 {
     char *path = xasprintf("/proc/%d/stat", (int)pid);
     FILE *f = fopen(path, "re");
-    char line[256];
-    const char *name_end = f && fgets(line, sizeof(line), f) ? strrchr(line, ')') : NULL;
+    char line[PROCESS_LINE_BYTES];
+    struct process_stat found;
+    bool exists = f && fgets(line, sizeof(line), f) && process_parse_stat(line, &found);
     if (f) {
         fclose(f);
     }
     free(path);
-    return name_end && strncmp(name_end, ") Z", 3) != 0;
+    return exists && found.state != 'Z';
 }
 
 pid_t instance_running_pid(const char *pid_path)

@@ -100,6 +100,13 @@ bool process_is_named(pid_t pid, const char *name)
     return false;
 }
 
+bool process_read_stat(pid_t pid, struct process_stat *out)
+{
+    (void)pid;
+    (void)out;
+    return false;
+}
+
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg)
 {
     const struct process *p = find(pid);

@@ -31,6 +31,22 @@ static void test_own_process(void **state)
     assert_true(process_is_alive(getpid()));
 }
 
+static void test_stat_with_parentheses_in_the_name(void **state)
+{
+    (void)state;
+    struct process_stat found;
+    assert_true(process_parse_stat(
+        "9 (a) Z (b) T 4 5 6 7 -1 9 10 11 12 13 14 15 16 17 18 19 20 21 2200 23", &found));
+    assert_string_equal(found.name, "a) Z (b");
+    assert_int_equal(found.state, 'T');
+    assert_int_equal(found.parent, 4);
+    assert_int_equal(found.group, 5);
+    assert_int_equal(found.started_ticks, 2200);
+    assert_false(process_parse_stat("9 (a) T 4 5 6", &found));
+    assert_true(process_read_stat(getpid(), &found));
+    assert_int_equal(found.parent, getppid());
+}
+
 struct seen {
     int count, last;
     int until; /* the descriptor that ends the search */
@@ -224,6 +240,7 @@ int main(void)
         cmocka_unit_test(test_hidepid),
         cmocka_unit_test(test_no_capabilities),
         cmocka_unit_test(test_own_process),
+        cmocka_unit_test(test_stat_with_parentheses_in_the_name),
         cmocka_unit_test(test_descriptors),
         cmocka_unit_test(test_thread_belongs_to_its_process),
         cmocka_unit_test(test_what_cannot_be_seen),
