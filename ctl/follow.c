@@ -236,12 +236,11 @@ static void log_outcome(struct follower *f)
 
 static enum follow_event report(struct follower *f)
 {
-    bool is_rejected = f->sm.outcome == FOLLOW_REFUSED || f->sm.outcome == FOLLOW_FAILED ||
-                       f->sm.outcome == FOLLOW_HELD;
+    enum follow_verdict verdict = follow_verdict(&f->sm);
     group_release_turn(&f->group);
-    apply_note_rejection(&f->apply, is_rejected ? &f->source : NULL);
+    apply_note_rejection(&f->apply, verdict == FOLLOW_VERDICT_REJECTED ? &f->source : NULL);
     apply_discard(&f->apply);
-    if (f->sm.outcome != FOLLOW_APPLIED && f->sm.outcome != FOLLOW_CHANGED) {
+    if (verdict != FOLLOW_VERDICT_INSTALLED) {
         /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
         struct buf cause = BUF_EMPTY;
         bool was_intact = f->apply.loaded != 0;

@@ -130,15 +130,16 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
 static const struct {
     enum report_state reported;
     enum follow_state resumed; /* where FOLLOW_RESUME leads */
+    enum follow_verdict verdict;
 } outcomes[] = {
-    [FOLLOW_PENDING]    = { REPORT_PENDING, FOLLOW_PREPARE },
-    [FOLLOW_RUNNING]    = { REPORT_RUNNING, 0 },
-    [FOLLOW_APPLIED]    = { REPORT_APPLIED, FOLLOW_INSPECT },
-    [FOLLOW_CHANGED]    = { REPORT_FAILED,  FOLLOW_INSPECT_CHANGED },
-    [FOLLOW_REFUSED]    = { REPORT_REFUSED, FOLLOW_FIND_OUTDATED },
-    [FOLLOW_UNWRITABLE] = { REPORT_REFUSED, FOLLOW_PREPARE },
-    [FOLLOW_FAILED]     = { REPORT_FAILED,  FOLLOW_FIND_OUTDATED },
-    [FOLLOW_HELD]       = { REPORT_HELD,    FOLLOW_REVIEW_HOLD },
+    [FOLLOW_PENDING]    = { REPORT_PENDING, FOLLOW_PREPARE,         FOLLOW_VERDICT_NONE },
+    [FOLLOW_RUNNING]    = { REPORT_RUNNING, 0,                      FOLLOW_VERDICT_NONE },
+    [FOLLOW_APPLIED]    = { REPORT_APPLIED, FOLLOW_INSPECT,         FOLLOW_VERDICT_INSTALLED },
+    [FOLLOW_CHANGED]    = { REPORT_FAILED,  FOLLOW_INSPECT_CHANGED, FOLLOW_VERDICT_INSTALLED },
+    [FOLLOW_REFUSED]    = { REPORT_REFUSED, FOLLOW_FIND_OUTDATED,   FOLLOW_VERDICT_REJECTED },
+    [FOLLOW_UNWRITABLE] = { REPORT_REFUSED, FOLLOW_PREPARE,         FOLLOW_VERDICT_NONE },
+    [FOLLOW_FAILED]     = { REPORT_FAILED,  FOLLOW_FIND_OUTDATED,   FOLLOW_VERDICT_REJECTED },
+    [FOLLOW_HELD]       = { REPORT_HELD,    FOLLOW_REVIEW_HOLD,     FOLLOW_VERDICT_REJECTED },
 };
 /* clang-format on */
 
@@ -153,6 +154,11 @@ void follow_init(struct follow *f, const char *host)
 bool follow_accepts(const struct follow *f, enum follow_event event)
 {
     return f->state != FOLLOW_DONE && transitions[f->state][event].next != 0;
+}
+
+enum follow_verdict follow_verdict(const struct follow *f)
+{
+    return outcomes[f->outcome].verdict;
 }
 
 static void change_turn(struct follow *f, enum turn_change change)

@@ -79,6 +79,13 @@ enum follow_outcome {
     FOLLOW_HELD,
 };
 
+/* What an outcome means for the target, at a report. */
+enum follow_verdict {
+    FOLLOW_VERDICT_NONE,      /* the target has another version, and this one may follow */
+    FOLLOW_VERDICT_INSTALLED, /* the pass inspects the target */
+    FOLLOW_VERDICT_REJECTED,  /* the target has another version, which --once must keep */
+};
+
 struct follow {
     enum follow_state state;
     enum follow_outcome outcome;
@@ -89,6 +96,8 @@ struct follow {
 void follow_init(struct follow *f, const char *host);
 
 bool follow_accepts(const struct follow *f, enum follow_event event);
+
+enum follow_verdict follow_verdict(const struct follow *f);
 
 /* The state must accept the event. detail is NULL for an event that has none. */
 void follow_step(struct follow *f, enum follow_event event, const char *detail);
