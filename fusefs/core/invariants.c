@@ -88,7 +88,7 @@ static void check_memfile(const char **broken, const struct memfile *file)
 {
     const struct inode *inode = file->inode;
     require(broken, !memfile_is_new(inode) || file->create, "a live new file has a create");
-    require(broken, file->is_new || file->draft.base == DRAFT_REPLACES,
+    require(broken, file->state != MEMFILE_SCRATCH || file->draft.base == DRAFT_REPLACES,
             "only a new file builds on a znode's bytes");
     require(broken, inode->dead || !file->error, "only a dead memfile has been dropped");
     require(broken, (size_t)inode->stat.dataLength == file->draft.len,

@@ -264,7 +264,7 @@ static void end_created(struct deferred_create *create, const struct Stat *stat)
 static void note_refused(struct core *core, struct memfile *file, int rc)
 {
     struct inode *inode = file->inode;
-    if (file->is_new) {
+    if (file->state != MEMFILE_SCRATCH) {
         memfile_drop(core, inode, errno_from_zk(rc));
         cache_learn_gone(&core->cache, inode);
         return;
@@ -319,7 +319,7 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
         zk_request_delete(core, create->path, stat ? stat->version : 0, NULL, NULL, NULL);
     } else if (inode->memfile && !inode->dead && keeps_log(create, rc)) {
         note_unknown(create, &inode->memfile->draft);
-        inode->memfile->is_complete = false;
+        inode->memfile->state = MEMFILE_NEW;
         inode->memfile->retry_ms = core->now.ms + APPEND_WRITEBACK_MS;
         create_new(core, inode)->flags = create->flags;
     } else if (inode->memfile && !inode->dead) {
@@ -537,7 +537,7 @@ static int take_bytes(struct deferred_create *create)
         return ZNONODE;
     }
     struct draft *draft = &file->draft;
-    bool is_complete = !file->is_new || file->is_complete;
+    bool is_complete = file->state != MEMFILE_NEW;
     if (draft->error && is_complete) {
         return draft->error == ENOMEM ? ZKC_NO_MEMORY : ZKC_TOO_LARGE;
     }
@@ -586,11 +586,12 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
     struct memfile *file = inode->memfile;
     create->core = core;
     create->inode = inode;
-    create->has_acl = file->is_new;
+    create->has_acl = file->state != MEMFILE_SCRATCH;
     create->write = (struct zk_write){ .ops = &create_ops, .arg = create };
-    create->write.change = (struct in_doubt_write){ .kind = IN_DOUBT_CREATE,
-                                                    .has_forerunner = !file->is_new,
-                                                    .reads_rival = file->is_new };
+    create->write.change =
+        (struct in_doubt_write){ .kind = IN_DOUBT_CREATE,
+                                 .has_forerunner = file->state == MEMFILE_SCRATCH,
+                                 .reads_rival = file->state != MEMFILE_SCRATCH };
     list_init(&create->waiters);
     file->create = create;
     core->creates->count++;
@@ -618,7 +619,7 @@ bool deferred_create_needs_acl(const struct core *core, const struct inode *dir,
 
 void deferred_create_add(struct core *core, struct inode *inode, int flags)
 {
-    inode->memfile->is_new = true;
+    inode->memfile->state = MEMFILE_NEW;
     if (!(flags & O_TRUNC)) {
         draft_reset(&inode->memfile->draft, flags & O_APPEND ? DRAFT_APPENDS : DRAFT_EDITS);
     }
@@ -656,7 +657,7 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
     bool cannot_write =
         op->has_file && (op->file.fh == HANDLE_HELPER_FH ||
                          !handle_from_fh(file->create->core, op->file.fh)->is_writable);
-    if (!file->is_new || file->draft.base == DRAFT_REPLACES || cannot_write) {
+    if (file->state == MEMFILE_SCRATCH || file->draft.base == DRAFT_REPLACES || cannot_write) {
         return false;
     }
     bool edits = file->draft.base == DRAFT_EDITS;
@@ -696,7 +697,9 @@ void deferred_create_start(struct core *core, struct inode *inode, done_fn done,
 
 void deferred_create_complete(struct core *core, struct inode *inode, done_fn done, void *arg)
 {
-    inode->memfile->is_complete = true;
+    if (inode->memfile->state == MEMFILE_NEW) {
+        inode->memfile->state = MEMFILE_NEW_COMPLETE;
+    }
     dirty_note(&inode->dirty);
     deferred_create_start(core, inode, done, arg);
 }
@@ -750,14 +753,15 @@ void deferred_create_store_log(struct core *core, const struct memfile *file, do
 
 bool deferred_create_is_waiting(const struct memfile *file)
 {
-    bool waits_for_close = file->is_new && file->create && !deferred_create_is_log(file);
+    bool waits_for_close =
+        file->state != MEMFILE_SCRATCH && file->create && !deferred_create_is_log(file);
     return !waits_for_close && !memfile_write_errno(file) &&
            !deferred_create_is_sent(file->inode) && !file->holder && !file->inode->dead;
 }
 
 static int64_t due_in_ms(const struct core *core, struct memfile *file)
 {
-    if (file->is_new) {
+    if (file->state != MEMFILE_SCRATCH) {
         int64_t due_ms = file->retry_ms ? file->retry_ms : file->made_ms + APPEND_WRITEBACK_MS;
         return due_ms - core->now.ms;
     }

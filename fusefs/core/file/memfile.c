@@ -47,7 +47,7 @@ static int reserve(struct core *core, struct memfile *file, size_t len)
     if (!has_room(core, cap - file->draft.cap)) {
         cap = len;
     }
-    if (!file->is_new && !has_room(core, cap - file->draft.cap)) {
+    if (file->state == MEMFILE_SCRATCH && !has_room(core, cap - file->draft.cap)) {
         return ENOSPC;
     }
     size_t old_cap = file->draft.cap;
@@ -194,8 +194,8 @@ int memfile_start(struct core *core, struct inode *inode, const char *bytes, siz
 static void keep_last_bytes(struct inode_table *t, struct inode *inode)
 {
     const struct memfile *file = inode->memfile;
-    if (!inode->dead || inode->nlookup == 0 || file->is_new || file->draft.len > KEPT_BYTES_MAX ||
-        inode->value) {
+    if (!inode->dead || inode->nlookup == 0 || file->state != MEMFILE_SCRATCH ||
+        file->draft.len > KEPT_BYTES_MAX || inode->value) {
         return;
     }
     inode->value =

@@ -30,6 +30,12 @@ struct value;
 /* What a file takes beside its bytes, roughly: so that empty ones are limited too. */
 enum { MEMFILE_OVERHEAD_BYTES = 512 };
 
+enum memfile_state {
+    MEMFILE_SCRATCH,      /* a scratch file, or an unlinked file that is still open */
+    MEMFILE_NEW,          /* an ordinary new file, see deferred_create_add */
+    MEMFILE_NEW_COMPLETE, /* a new file that has been closed or synced */
+};
+
 struct memfile {
     /* Its capacity is counted in inode_table.memfile_bytes. Only a new file can have another base than DRAFT_REPLACES. */
     struct draft draft;
@@ -42,8 +48,7 @@ struct memfile {
     struct list link;      /* in core->creates->files */
     struct inode *inode;   /* whose this is */
     struct deferred_create *create; /* owned until it is sent; NULL: no znode is on its way */
-    bool is_new;                    /* an ordinary new file, see deferred_create_add */
-    bool is_complete;               /* ... and has been closed, or synced */
+    enum memfile_state state;
     bool is_in_rename;              /* it is an end of a rename in progress */
     int error;           /* why it can never be stored; 0: it can, or was deleted on this host */
     pid_t maker;         /* process that made it; 0: not to be seen from here */
@@ -63,7 +68,7 @@ static inline bool memfile_is(const struct inode *inode)
 /* Whether it is a new file whose create is deferred. */
 static inline bool memfile_is_new(const struct inode *inode)
 {
-    return inode->memfile && inode->memfile->is_new && !inode->dead;
+    return inode->memfile && inode->memfile->state != MEMFILE_SCRATCH && !inode->dead;
 }
 
 /* Records that the file can never be stored. Its writers get err, and the loss is logged. */

@@ -37,6 +37,13 @@ struct lock_table {
     bool has_no_containers; /* the server cannot make them */
 };
 
+/* The listing of the queue that is sent together with a lock's create. */
+enum lock_early_look {
+    EARLY_LOOK_NONE,
+    EARLY_LOOK_SENT,
+    EARLY_LOOK_AWAITED, /* its reply will answer LOCK_ACTION_LOOK */
+};
+
 struct lock {
     struct request requester; /* of the process that is to be answered, if that is open */
     struct list link;         /* in lock_table.all */
@@ -59,8 +66,7 @@ struct lock {
     int lock_dir_depth;      /* of the last that has succeeded; 0: none */
     bool has_made_queue;     /* together with its last create */
     bool has_removed_queue;  /* together with its entries, unless others were in it */
-    bool has_early_look;     /* a listing has been sent together with its last create */
-    bool awaits_early_look;  /* ... and will answer LOCK_ACTION_LOOK */
+    enum lock_early_look early_look;
     bool is_just_created;    /* during the step of that create's success */
     bool is_next;            /* only a released lock is before it, see lock_local.h */
     bool is_waiting;         /* it is counted in inode->lock_waits */

@@ -184,8 +184,8 @@ static void on_listed(void *arg, const struct zkc_result *result)
 static void on_listed_early(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
-    if (l->awaits_early_look) {
-        l->awaits_early_look = false;
+    if (l->early_look == EARLY_LOOK_AWAITED) {
+        l->early_look = EARLY_LOOK_NONE;
         on_listed(l, result);
     }
     lock_unref(l);
@@ -338,8 +338,9 @@ static void send_create(struct lock *l)
 {
     struct entries e = { .count = 0 };
     l->is_next = l->has_made_queue = false;
-    l->has_early_look = l->core->session.is_connected && !lock_local_has_rival(l);
-    if (l->has_early_look && !l->sm.is_dir && l->sm.tries == 0) {
+    bool looks_early = l->core->session.is_connected && !lock_local_has_rival(l);
+    l->early_look = looks_early ? EARLY_LOOK_SENT : EARLY_LOOK_NONE;
+    if (looks_early && !l->sm.is_dir && l->sm.tries == 0) {
         l->refs++;
         send_make_queue(l, on_queue_made_early);
     }
@@ -351,7 +352,7 @@ static void send_create(struct lock *l)
         }
     }
     send_entries(l, &e, on_created);
-    if (l->has_early_look) {
+    if (looks_early) {
         l->refs++;
         send_list(l, on_listed_early);
     }
@@ -377,8 +378,8 @@ static void send_look(struct lock *l, bool is_just_created)
 {
     const struct lock *predecessor =
         is_just_created && l->sm.blocks ? lock_local_predecessor(l) : NULL;
-    if (is_just_created && l->has_early_look) {
-        l->awaits_early_look = true;
+    if (is_just_created && l->early_look == EARLY_LOOK_SENT) {
+        l->early_look = EARLY_LOOK_AWAITED;
     } else if (predecessor || l->is_next) {
         l->is_next = false;
         look_locally(l, predecessor);

@@ -106,7 +106,7 @@ static bool may_wait_for(const struct op *op, const struct inode *inode)
 static bool needs_znode(const struct op *op, const struct inode *inode)
 {
     /* The bytes of a create in flight must not change, or an appender would store them again. */
-    if (op->kind == OP_WRITE && inode->memfile->is_new && inode->memfile->is_complete) {
+    if (op->kind == OP_WRITE && inode->memfile->state == MEMFILE_NEW_COMPLETE) {
         return true;
     }
     if (op->kind == OP_SETATTR && (op->flags & OPS_SET_METADATA) &&
@@ -178,7 +178,7 @@ static struct inode *find_synced(const struct core *core, const struct op *op)
     if (!inode || inode->dead || !memfile_is(inode)) {
         return NULL;
     }
-    if (!inode->memfile->is_new) {
+    if (inode->memfile->state == MEMFILE_SCRATCH) {
         return is_sync(op) && scratch_is_session(inode) ? NULL : inode;
     }
     return op->kind == OP_FSYNC && handle_from_fh(core, op->file.fh)->is_writable ? inode : NULL;

@@ -77,7 +77,7 @@ static void reply_made(struct request *r, const struct op *op, struct inode *ino
     if (op->has_file) {
         struct handle *h = ops_memfile_open(r, inode, &opened);
         h->writer.used_ms = r->core->now.ms;
-        h->made_ms = inode->memfile->is_new ? h->writer.used_ms : 0;
+        h->made_ms = inode->memfile->state != MEMFILE_SCRATCH ? h->writer.used_ms : 0;
     }
     reply_with_created(r, &e, op->has_file ? &opened : NULL);
 }

@@ -138,11 +138,12 @@ static void format_memfile(struct record *r, struct memfile *s)
     FIELD(s->draft.len);
     FIELD(s->changes);
     FIELD(s->is_acl_inherited);
-    FIELD(s->is_new);
-    FIELD(s->is_complete);
+    bool is_new = record_number(r, s->state != MEMFILE_SCRATCH);
+    bool is_complete = record_number(r, s->state == MEMFILE_NEW_COMPLETE);
+    s->state = !is_new ? MEMFILE_SCRATCH : is_complete ? MEMFILE_NEW_COMPLETE : MEMFILE_NEW;
     bool appends = record_number(r, s->draft.base == DRAFT_APPENDS);
     FIELD(s->error);
-    bool replaces = record_number(r, s->draft.base == DRAFT_REPLACES) || !s->is_new;
+    bool replaces = record_number(r, s->draft.base == DRAFT_REPLACES) || !is_new;
     s->draft.base = replaces ? DRAFT_REPLACES : appends ? DRAFT_APPENDS : DRAFT_EDITS;
     FIELD(s->maker);
     FIELD(s->made_ms);
