@@ -45,7 +45,6 @@
 #include "client/security.h"
 
 struct ACL_vector;
-struct access_retries;
 struct background;
 struct compat_hooks;
 struct create_run;
@@ -63,6 +62,7 @@ struct readahead;
 struct recheck;
 struct refetch;
 struct renames;
+struct stale_retries;
 struct takeover;
 struct tree_watches;
 struct unwatch;
@@ -125,7 +125,7 @@ struct core {
     uint64_t last_fh;                            /* of files and directories */
     struct deferred_creates *creates;
     struct former_acls *former_acls;
-    struct access_retries *access_retries;
+    struct stale_retries *stale_retries;
     struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
     unsigned unattended_commits; /* those without a requester; an unmount waits for them */

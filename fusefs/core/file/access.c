@@ -6,6 +6,7 @@
 
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/posix.h"
+#include "fusefs/core/file/stale_retry.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
@@ -87,34 +88,12 @@ bool access_must_walk_again(const struct request *r, const struct inode *inode)
     if (closed_us == 0) {
         return false;
     }
-    struct access_retries *retries = r->core->access_retries;
-    for (int i = 0; i < ACCESS_RETRIES; i++) {
-        if (retries->all[i].thread == r->thread && retries->all[i].uid == r->uid &&
-            retries->all[i].us >= closed_us) {
-            return false;
-        }
+    uint64_t caller = (uint64_t)r->uid << 32 | (uint32_t)r->thread;
+    const struct stale_retry *last = stale_retry_find(r->core, STALE_CAUSE_MODE, caller);
+    if (last && last->us >= closed_us) {
+        return false;
     }
-    unsigned at = retries->next++ % ACCESS_RETRIES;
-    retries->all[at].thread = r->thread;
-    retries->all[at].uid = r->uid;
-    retries->all[at].us = r->core->now.us;
+    stale_retry_take(r->core, STALE_CAUSE_MODE, caller);
+    stale_retry_add(r->core, STALE_CAUSE_MODE, caller, r->thread);
     return true;
-}
-
-void access_note_reopen(const struct request *r)
-{
-    struct access_retries *retries = r->core->access_retries;
-    retries->reopening[retries->next_reopening++ % ACCESS_RETRIES] = r->thread ? r->thread : -1;
-}
-
-bool access_take_reopen(const struct request *r)
-{
-    struct access_retries *retries = r->core->access_retries;
-    for (int i = 0; i < ACCESS_RETRIES; i++) {
-        if (retries->reopening[i] == (r->thread ? r->thread : -1)) {
-            retries->reopening[i] = 0;
-            return true;
-        }
-    }
-    return false;
 }

@@ -21,26 +21,6 @@ struct core;
 struct inode;
 struct request;
 
-enum { ACCESS_RETRIES = 256 };
-
-/* The last opens that have got such an ESTALE, or one for a replaced file. */
-struct access_retries {
-    struct {
-        pid_t thread;
-        uid_t uid;
-        int64_t us; /* monotonic */
-    } all[ACCESS_RETRIES];
-    unsigned next;
-    pid_t reopening[ACCESS_RETRIES]; /* see access_note_reopen; 0: free, -1: an unknown caller */
-    unsigned next_reopening;
-};
-
-/* Records that the thread's open gets ESTALE, which the kernel repeats once with a new lookup. */
-void access_note_reopen(const struct request *r);
-
-/* Whether this open is such a repetition, which is then forgotten. */
-bool access_take_reopen(const struct request *r);
-
 /* Returns 0, or EPERM if the option posix reserves the ACL and the kind of a znode with this metadata for another user. */
 int access_check_owner(const struct request *r, struct metadata stored);
 

@@ -84,7 +84,7 @@ void ops_opendir(struct request *r, const struct op *op)
 {
     struct core *core = r->core;
     struct inode *dir = inode_find(&core->cache.table, op->ino);
-    if (ops_serves_unlinked(dir, op->thread)) {
+    if (ops_serves_unlinked(r, dir)) {
         reply_opendir(r, dir, op->file); /* the kernel itself lists nothing in it */
         return;
     }
