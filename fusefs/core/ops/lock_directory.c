@@ -1,26 +1,144 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/ops/lock_directory.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/base/ensemble.h"
+#include "client/base/errno_map.h"
 #include "common/log.h"
 #include "common/xalloc.h"
 #include "fusefs/core/compat/names.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/deferred_create.h"
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
 enum { RETRY_MS = 200 };
 
-const struct inode *lock_directory_find_file(const struct core *core, const char *path)
+/* Returns the known file whose lock has this path, or NULL. */
+static const struct inode *find_file(const struct core *core, const char *path)
 {
     char *name = names_locked_path(path);
     const struct inode *file = name ? core_find_path(core, name) : NULL;
     free(name);
     return file;
 }
+
+bool lock_directory_guards_open_file(const struct core *core, const char *path)
+{
+    const struct inode *file = find_file(core, path);
+    return file && inode_is_open(file);
+}
+
+/* ---- before the removal -------------------------------------------------------------------------------------------------- */
+
+struct unlock {
+    struct request *r;
+    const char *path;
+    struct handle *writer; /* whose changes are being committed, or NULL */
+    int rc;                /* of the locked file's store */
+    done_fn done;
+    void *arg;
+};
+
+static void end_unlock(void *arg)
+{
+    struct unlock *u = arg;
+    u->done(u->arg, u->rc);
+    free(u);
+}
+
+/* Any directory may be a lock, so its removal first stores the appended lines, as the release of a lock does. */
+static void store_lines(struct unlock *u)
+{
+    if (u->r->core->session.is_connected && u->rc == ZOK) {
+        append_writeback_flush(u->r->core, end_unlock, u);
+    } else {
+        end_unlock(u);
+    }
+}
+
+/* Returns the handle through which the thread that removes the lock has unstored changes of its file, or NULL. SQLite keeps its
+ * database open, and does not always call fsync last. Two unknown callers may be the same thread. */
+static struct handle *find_locked_writer(const struct unlock *u)
+{
+    const struct inode *file = find_file(u->r->core, u->path);
+    if (!file) {
+        return NULL;
+    }
+    list_for_each (l, &open_files_of(file)->handles) {
+        struct handle *h = list_entry(l, struct handle, link);
+        if (handle_has_unstored(h) && h->writer.thread == u->r->thread) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
+/* A handle whose version cannot be stored fails as after a lost lock. SQLite would otherwise commit in vain with
+ * synchronous=off, and write a journal of that version, which the next holder plays back over the present one. Appends build on no
+ * version, and are retried. */
+static void fail_writer(struct handle *h)
+{
+    if (h->draft.base != DRAFT_APPENDS) {
+        handle_fail(h, ESTALE);
+        handle_set_lock_state(h, HANDLE_LOCK_LOST);
+        dirty_note(&h->dirty);
+    }
+}
+
+static bool is_refusal(int rc)
+{
+    return rc == ZBADVERSION || rc == ZNOAUTH || rc == ZKC_TOO_LARGE || errno_from_zk(rc) == EDQUOT;
+}
+
+/* As with flock, a store that fails does not keep the lock. The bytes stay in the handle, whose close reports the error. */
+static void on_locked_file_stored(void *arg, int rc)
+{
+    struct unlock *u = arg;
+    if (rc != ZOK) {
+        action_log(u->r->core, LOG_WARN, "commit",
+                   "path=%s is removed, but the changes made under it are not stored: %s", u->path,
+                   strerror(errno_from_zk(rc)));
+    }
+    if (u->writer && is_refusal(rc)) {
+        fail_writer(u->writer);
+    }
+    u->rc = rc;
+    store_lines(u);
+}
+
+static void store_locked_file(struct unlock *u, struct handle *h)
+{
+    if (h->inode->memfile && h->inode->memfile->create) {
+        deferred_create_complete(u->r->core, h->inode, on_locked_file_stored, u);
+    } else if (h->draft.error) {
+        fail_writer(h);
+        store_lines(u);
+    } else {
+        u->writer = h;
+        commit_before(h, u->r, on_locked_file_stored, u);
+    }
+}
+
+void lock_directory_store_first(struct request *r, const char *path, done_fn done, void *arg)
+{
+    struct unlock *u = xmalloc(sizeof(*u));
+    *u = (struct unlock){ .r = r, .path = path, .done = done, .arg = arg };
+    struct handle *writer = find_locked_writer(u);
+    if (writer) {
+        store_locked_file(u, writer);
+    } else {
+        store_lines(u);
+    }
+}
+
+/* ---- a removal in doubt -------------------------------------------------------------------------------------------------- */
 
 struct removal {
     struct core *core;

@@ -3,13 +3,20 @@
 #define FUSEFS_CORE_OPS_LOCK_DIRECTORY_H
 
 /* The directory NAME.lock, which is the conventional lock of the file NAME. SQLite uses it with the VFS unix-dotfile. */
+#include <stdbool.h>
 #include <stdint.h>
 
-struct core;
-struct inode;
+#include "fusefs/core/read/wait_queue.h"
 
-/* Returns the known file whose lock has this path, or NULL. */
-const struct inode *lock_directory_find_file(const struct core *core, const char *path);
+struct core;
+struct request;
+
+/* Whether the path is the lock of a file that is open on this mount. */
+bool lock_directory_guards_open_file(const struct core *core, const char *path);
+
+/* Stores what must precede any rmdir: the caller's changes of the locked file, and all appended lines. done gets the result of the
+ * former. The kept request and the path must stay valid until then. */
+void lock_directory_store_first(struct request *r, const char *path, done_fn done, void *arg);
 
 /* Completes a delete that is in doubt, in the background and however long the outage lasts. A znode with another czxid is
  * the next holder's, and stays. If the daemon ends first, it logs that the lock may remain. */

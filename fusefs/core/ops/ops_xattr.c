@@ -16,7 +16,6 @@
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/actions.h"
-#include "fusefs/core/base/name.h"
 #include "fusefs/core/compat/acl_first.h"
 #include "fusefs/core/control/control_made.h"
 #include "fusefs/core/core.h"
@@ -26,15 +25,11 @@
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/file/posix.h"
-#include "fusefs/core/lock/lock.h"
-#include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/ops/xattr.h"
-#include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
-#include "fusefs/core/read/quiet.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
@@ -52,16 +47,8 @@ static const char *const attributes[] = { "czxid",      "mzxid",       "pzxid", 
                                           "kind",       "path" };
 enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
 
-/* Not among the attributes of a znode: only who holds a lock through this mount has them. */
-static const char fence_attribute[] = "user.zk.fence";
-static const char lease_attribute[] = "user.zk.lease";
 /* Only directories have this one, see xattr_data.c. */
 static const char data_attribute[] = "user.zk.data";
-/* Only this mount has these. They are not listed, so that no copy gets them. */
-static const char quiet_attribute[] = "user.zk.quiet";
-static const char writing_attribute[] = "user.zk.writing";
-static const char sync_attribute[] = "user.zk.sync";
-static const char room_attribute[] = "user.zk.room";
 
 bool ops_is_own_attribute(const char *name)
 {
@@ -216,115 +203,6 @@ static void get_from_memory(struct request *r, const struct memfile *s, const ch
                 size);
 }
 
-struct lease {
-    struct request r;
-    int64_t fence;
-    size_t size;
-};
-
-static void on_lease_checked(void *arg, const struct zkc_result *result)
-{
-    struct lease *lease = arg;
-    struct buf text = BUF_EMPTY;
-    buf_printf(&text, "0x%" PRIx64 " %d", (uint64_t)lease->fence,
-               lease->r.core->session.timeout_ms);
-    xattr_reply(&lease->r, result->rc == ZNONODE ? ENODATA : errno_from_zk(result->rc), &text,
-                lease->size);
-    free(lease);
-}
-
-/* Checks the lock's entry in a multi, which a quorum commits. A server that has lost its leader still answers reads. */
-static void get_lease(struct request *r, struct lock *l, size_t size)
-{
-    if (r->core->phase != CORE_SERVING) {
-        reply_err(r, ESHUTDOWN);
-        return;
-    }
-    l->leased_until_ms = r->core->now.ms + r->core->session.timeout_ms / 2;
-    struct lease *lease = request_keep(r, sizeof(*lease), REQUEST_READS);
-    if (!lease) {
-        return;
-    }
-    lease->fence = l->sm.fence;
-    lease->size = size;
-    char *entry = name_join(l->queue, l->sm.names[LOCK_FORM_KAZOO]);
-    const struct zkc_step check = {
-        .type = ZKC_STEP_CHECK, .path = entry, .version = -1, .is_lease = true
-    };
-    zk_request_multi(lease->r.core, &check, 1, NULL, on_lease_checked, lease);
-    free(entry);
-}
-
-struct sync {
-    struct request r;
-    size_t size;
-};
-
-static void end_sync(struct sync *s, int err)
-{
-    struct buf text = BUF_EMPTY;
-    buf_append_str(&text, "1");
-    xattr_reply(&s->r, err, &text, s->size);
-    free(s);
-}
-
-static void on_sync_shown(struct core *core, uint64_t id)
-{
-    (void)core;
-    end_sync((struct sync *)(uintptr_t)id, 0);
-}
-
-static void on_sync_read(void *arg, int rc)
-{
-    struct sync *s = arg;
-    if (rc == ZOK) {
-        invalidation_after(s->r.core, on_sync_shown, (uintptr_t)s);
-    } else {
-        end_sync(s, errno_from_zk(rc));
-    }
-}
-
-static void on_sync_committed(void *arg, const struct zkc_result *result)
-{
-    struct sync *s = arg;
-    if (result->rc == ZOK || result->rc == ZNOAUTH) {
-        background_after_urgent(s->r.core, on_sync_read, s);
-    } else {
-        end_sync(s, errno_from_zk(result->rc));
-    }
-}
-
-/* Replies once the mount shows all that the ensemble had committed, as the grant of a lock does. */
-static void get_sync(struct request *r, size_t size)
-{
-    if (r->core->phase != CORE_SERVING) {
-        reply_err(r, ESHUTDOWN);
-        return;
-    }
-    struct sync *s = request_keep(r, sizeof(*s), REQUEST_READS);
-    if (s) {
-        const struct zkc_step check = { .type = ZKC_STEP_CHECK, .path = "/", .version = -1 };
-        s->size = size;
-        zk_request_multi(s->r.core, &check, 1, NULL, on_sync_committed, s);
-    }
-}
-
-static void get_of_lock(struct request *r, struct inode *inode, const struct op *op)
-{
-    bool stands_for_dir = inode->kind == INODE_CONTROL_LOCK || inode->kind == INODE_CONTROL_DATA;
-    struct lock *l =
-        lock_of_caller(r->core, stands_for_dir ? inode_owner(inode) : inode, r->thread);
-    if (!l || l->sm.fence == 0) {
-        reply_err(r, ENODATA);
-    } else if (strcmp(op->name, lease_attribute) == 0) {
-        get_lease(r, l, op->size);
-    } else {
-        struct buf text = BUF_EMPTY;
-        buf_printf(&text, "0x%" PRIx64, (uint64_t)l->sm.fence);
-        xattr_reply(r, 0, &text, op->size);
-    }
-}
-
 /* Returns the inode whose attributes this one shows, or NULL. A file of the control directory has those of the znode whose data
  * it is. */
 static struct inode *bearer_of(struct inode *inode)
@@ -335,58 +213,22 @@ static struct inode *bearer_of(struct inode *inode)
     return inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA ? NULL : inode_owner(inode);
 }
 
-static bool is_appender(const struct handle *h)
-{
-    return h->is_writable && h->writer.appends;
-}
-
-/* An appender's lines are stored while it runs, so between them it has no unstored changes. */
-static bool is_being_written(const struct inode *inode)
-{
-    return handle_has_writer(inode, 0) || handle_find(inode, is_appender);
-}
-
-static void get_local_flag(struct request *r, const struct op *op, bool is_quiet)
-{
-    const struct inode *inode = ops_find(r, op->ino, 0);
-    if (inode) {
-        struct buf text = BUF_EMPTY;
-        bool is_set = is_quiet ? inode->dir.is_quiet : is_being_written(inode);
-        buf_append_str(&text, "1");
-        xattr_reply(r, is_set ? 0 : ENODATA, &text, op->size);
-    }
-}
-
 void ops_getxattr(struct request *r, const struct op *op)
 {
-    bool is_quiet = strcmp(op->name, quiet_attribute) == 0;
-    if (is_quiet || strcmp(op->name, writing_attribute) == 0) {
-        get_local_flag(r, op, is_quiet);
+    const struct xattr_local *local = xattr_local_find(op->name);
+    if (local) {
+        local->get(r, op);
         return;
     }
-    if (strcmp(op->name, room_attribute) == 0) {
-        xattr_room_get(r, op);
-        return;
-    }
-    if (strcmp(op->name, sync_attribute) == 0) {
-        get_sync(r, op->size);
-        return;
-    }
-    bool is_of_lock =
-        strcmp(op->name, fence_attribute) == 0 || strcmp(op->name, lease_attribute) == 0;
     bool is_data = strcmp(op->name, data_attribute) == 0;
     const char *attribute = attribute_of(op->name);
-    struct inode *inode = ops_find(r, op->ino,
-                                   is_of_lock             ? 0
-                                   : attribute || is_data ? precheck_read(r->core)
-                                                          : no_attribute_errno(op->name));
+    struct inode *inode = ops_find(
+        r, op->ino, attribute || is_data ? precheck_read(r->core) : no_attribute_errno(op->name));
     if (!inode) {
         return;
     }
     struct inode *bearer = bearer_of(inode);
-    if (is_of_lock) {
-        get_of_lock(r, inode, op);
-    } else if (is_data && inode->kind == INODE_DIR) {
+    if (is_data && inode->kind == INODE_DIR) {
         xattr_data_get(r, op, inode);
     } else if (!bearer || !attribute) {
         reply_err(r, ENODATA);
@@ -529,22 +371,11 @@ static int check_owner(struct core *core, const struct op *op, struct inode *ino
     return EPERM;
 }
 
-/* It needs no server, and no permission in the ensemble. */
-static void set_quiet(struct request *r, const struct op *op)
-{
-    struct inode *inode = ops_find(r, op->ino, is_word(op->bytes, op->size, "1") ? 0 : EINVAL);
-    if (inode && inode->kind != INODE_DIR) {
-        reply_err(r, ENOTDIR);
-    } else if (inode) {
-        quiet_mark(r->core, inode);
-        reply_err(r, 0);
-    }
-}
-
 void ops_setxattr(struct request *r, const struct op *op)
 {
-    if (strcmp(op->name, quiet_attribute) == 0) {
-        set_quiet(r, op);
+    const struct xattr_local *local = xattr_local_find(op->name);
+    if (local && local->set) {
+        local->set(r, op);
         return;
     }
     const char *attribute = attribute_of(op->name);
@@ -581,7 +412,8 @@ void ops_setxattr(struct request *r, const struct op *op)
  * ACL nor erase the data. */
 void ops_removexattr(struct request *r, const struct op *op)
 {
-    if (strcmp(op->name, quiet_attribute) == 0) {
+    const struct xattr_local *local = xattr_local_find(op->name);
+    if (local && local->set) {
         reply_err(r, EOPNOTSUPP);
         return;
     }

@@ -21,6 +21,16 @@ bool xattr_data_exists(struct request *r, const struct op *op, struct inode *dir
 void xattr_data_get(struct request *r, const struct op *op, struct inode *dir);
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir);
 
+/* An attribute of the mount or of a lock. Both functions answer the request. */
+struct xattr_local {
+    const char *name;
+    void (*get)(struct request *r, const struct op *op);
+    void (*set)(struct request *r, const struct op *op); /* NULL: read-only */
+};
+
+/* xattr_local.c: returns the attribute of this name, or NULL. */
+const struct xattr_local *xattr_local_find(const char *name);
+
 /* xattr_room.c: answers a getxattr of user.zk.room. */
 void xattr_room_get(struct request *r, const struct op *op);
 
