@@ -23,7 +23,13 @@ endif
 $(B)/unit/%: $(B)/obj/tests/unit/%.o $(TESTLIB_O) $(ALL_A)
 	$(link)
 $(B)/unit/%: LIBS = -lcmocka $(ALL_LIBS)
-$(B)/unit/mount_core/test_listing_cost: LIBS = -Wl,--wrap=mount_step,--wrap=hash_bytes -lcmocka $(ALL_LIBS)
+
+# The mount's tests need no code of the server.
+MOUNT_TESTS := $(filter $(B)/unit/mount%,$(UNIT_TESTS))
+$(MOUNT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(B)/obj/tests/lib/alloc_fault.o $(MOUNT_A)
+	$(link)
+$(B)/unit/mount%: LIBS = -lcmocka $(MOUNT_LIBS)
+$(B)/unit/mount_core/test_listing_cost: LIBS = -Wl,--wrap=mount_step,--wrap=hash_bytes -lcmocka $(MOUNT_LIBS)
 
 .PHONY: unit
 unit: $(UNIT_TESTS) ## build and run the unit tests of this VARIANT
