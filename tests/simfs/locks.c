@@ -22,6 +22,7 @@
 enum { NUMBER_BYTES = 9, CONFIRM_US = 100000 };
 
 static const char path[] = "/count";
+static const char directory_path[] = "/count.lock";
 
 struct visitor {
     struct list link; /* in inside */
@@ -31,6 +32,7 @@ struct visitor {
 };
 
 static struct list inside;
+static bool is_directory_held;
 static int counted; /* what the number is at least */
 
 void locks_begin(void)
@@ -98,18 +100,35 @@ static void count_up(struct visitor *v, int fd, int number)
     }
 }
 
+/* The connection and the daemon of the caller's machine. */
+struct service {
+    uint64_t connection;
+    int takeovers;
+};
+
+static struct service present_service(void)
+{
+    const struct machine *m = process_current()->machine;
+    return (struct service){ zkc_model_connection(m->zkc), m->takeovers };
+}
+
+static bool is_calm_since(struct service before)
+{
+    const struct service now = present_service();
+    return now.connection != 0 && now.connection == before.connection &&
+           now.takeovers == before.takeovers && !process_current()->is_killed;
+}
+
 /* Appends a line under the lock. An unlock stores it first, unless the connection or the daemon fails meanwhile, or the lock has
  * ended with its session. */
 static void append_and_unlock(struct visitor *v, int fd, int64_t session_id)
 {
     const struct machine *m = process_current()->machine;
-    uint64_t connection = zkc_model_connection(m->zkc);
-    int takeovers = m->takeovers;
+    const struct service before = present_service();
     const struct log_line line = log_begin_line();
     list_remove(&v->link);
     bool is_unlocked = call_flock(fd, LOCK_UN) == 0;
-    bool is_calm = m->takeovers == takeovers && connection != 0 &&
-                   connection == zkc_model_connection(m->zkc) && !process_current()->is_killed;
+    bool is_calm = is_calm_since(before);
     bool was_held = !v->is_out && m->zkc->ended_id < session_id;
     if (is_unlocked && is_calm && was_held && line.is_written && !log_has_line(&line)) {
         timeline_fail("%d has released its lock before its line %.8s is stored", v->pid, line.text);
@@ -173,4 +192,25 @@ void lock_visit(void)
     } else {
         leave(&v, fd);
     }
+}
+
+void lock_visit_directory(void)
+{
+    if (call_mkdir(directory_path) != 0) {
+        return;
+    }
+    int pid = process_current()->pid;
+    if (is_directory_held) {
+        timeline_fail("%d has made a lock directory that another process holds", pid);
+    }
+    is_directory_held = true;
+    const struct service before = present_service();
+    const struct log_line line = log_begin_line();
+    fiber_pause(chance_below(5000));
+    is_directory_held = false;
+    if (call_rmdir(directory_path) == 0 && is_calm_since(before) && line.is_written &&
+        !log_has_line(&line)) {
+        timeline_fail("%d has removed its lock before its line %.8s is stored", pid, line.text);
+    }
+    log_end_line(&line);
 }

@@ -15,4 +15,7 @@ void locks_begin(void);
 /* flock(1): waits for the lock, reads the number a few times, and counts it up if the lock is exclusive. */
 void lock_visit(void);
 
+/* Tries to lock by mkdir, appends a line to the log, and unlocks by rmdir. A failed call can leave the lock for good. */
+void lock_visit_directory(void);
+
 #endif

@@ -108,6 +108,15 @@ static void locker(int arg)
     }
 }
 
+static void directory_locker(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        lock_visit_directory();
+        fiber_pause(chance_below(chance_one_in(2) ? 200000 : 3000));
+    }
+}
+
 static void producer(int arg)
 {
     (void)arg;
@@ -453,6 +462,9 @@ static void start_programs(struct machine *m)
     }
     for (int64_t i = chance_below(3); i > 0; i--) {
         start(m, "a locker", locker, 0);
+    }
+    for (int64_t i = chance_below(3); i > 0; i--) {
+        start(m, "a locker by mkdir", directory_locker, 0);
     }
     if (chance_one_in(2)) {
         start(m, "a producer", producer, 0);
