@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from harness.bench import BROKEN_LINE
+from harness.bench import BROKEN_LINE, NO_QUORUM
 from harness.ctl import ZKFSCTL, await_log
 from harness.ensemble import freeze, log_bytes
 from harness.mounts import Mount
@@ -55,7 +55,7 @@ def test_timeout_ends_the_wait_for_a_silent_server(ctl, new_mount, tap):
 
 @pytest.mark.slow
 def test_lock_released_on_a_read_only_server_is_free_when_the_quorum_returns(bench, new_ensemble):
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     ensemble = new_ensemble(["zkserver"] * 3, maxSessionTimeout=3600000, **{"readonlymode.enabled": "true"}).start()
     last, *others = ensemble.servers
     mount = Mount(bench, last.hosts, options=["ro_ok", "session_timeout=3600"]).start()
@@ -78,7 +78,7 @@ def test_lock_released_on_a_read_only_server_is_free_when_the_quorum_returns(ben
 
 @pytest.mark.slow
 def test_lock_requested_as_the_quorum_goes_is_granted_when_it_returns(bench, new_ensemble):
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     ensemble = new_ensemble(["zkserver"] * 3, maxSessionTimeout=3600000, **{"readonlymode.enabled": "true"}).start()
     leader, followers = ensemble.leader(), ensemble.followers()
     mount = Mount(bench, leader.hosts, options=["ro_ok", "session_timeout=3600"]).start()

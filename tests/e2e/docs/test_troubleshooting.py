@@ -79,7 +79,6 @@ def expect(bench):
 
 
 def test_mounts(bench, server, expect):
-    bench.expect_log(r" ERROR ")
     point, full, nobody = bench.path("mnt"), bench.path("full"), f"127.0.0.1:{free_port()}"
     point.mkdir()
     (full / "below").mkdir(parents=True)
@@ -121,7 +120,6 @@ def write_config(bench, name, **settings):
 
 
 def test_servers(bench, expect):
-    bench.expect_log(r" ERROR ", r" WARN ")
     running = write_config(bench, "running", clientPort=free_port())
     port = running.read_text().split("clientPort=")[1].split("\n")[0]
     silent = "Error contacting service. It is probably not running."
@@ -143,7 +141,6 @@ def test_servers(bench, expect):
 
 
 def test_configurations(bench, expect):
-    bench.expect_log(r" ERROR ", r" WARN ")
     missing = "No such file or directory"
     expect(2, missing, ZKSERVER, "start", "./none.cfg", then="`man zoo.cfg` has one to begin with")
     typo = write_config(bench, "typo", clientPort=None, clientPrt=2181)

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import rawzk as z
-from harness.bench import ZKCLI
+from harness.bench import NO_QUORUM, ZKCLI
 from harness.ensemble import SESSION_MS
 from harness.mounts import Mount
 from harness.tap import Tap
@@ -69,7 +69,7 @@ def start_the_others(ensemble, last):
 
 @pytest.mark.parametrize("kind", ["apache", "zkserver"])
 def test_a_server_that_is_left_alone(new_ensemble, bench, kind):
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     kinds = [kind, "zkserver", "zkserver"]
     ensemble = read_only_ensemble(new_ensemble, kinds)
     last = ensemble.servers[0]
@@ -107,7 +107,7 @@ def test_a_server_that_is_left_alone(new_ensemble, bench, kind):
 def test_what_outlives_the_time_without_a_quorum(new_ensemble, bench):
     """Ours let a session read that was begun when there was a quorum, which Apache's do not, and it
     has lost nothing when there is one again. So has a mount, with ro_ok."""
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     ensemble = read_only_ensemble(new_ensemble, ["zkserver"] * 3)
     last = ensemble.servers[0]
     mount = Mount(bench, ensemble.hosts, options=["ro_ok", "session_timeout=40"]).start()

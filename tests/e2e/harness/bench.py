@@ -59,6 +59,8 @@ def fuse_control():
 
 # What a program may say about a line that the test broke on purpose.
 BROKEN_LINE = r" WARN .*(connect|session|server|time|a save has failed.*: (Input/output error|Host is down))"
+# What members and mounts may say while an ensemble has no quorum.
+NO_QUORUM = r" WARN +(zab|zkc|net|lock|limits refusing session|commit .*: Read-only file system)|" + BROKEN_LINE
 DROPPED_SAVE = r" WARN +commit a save has failed, and may be lost"
 DISCARDED_APPEND = r" WARN +commit cannot store appended bytes "
 # What our server says of a soft quota.

@@ -44,7 +44,7 @@ def test_collected_metrics_are_those_that_the_alerts_use(bench, new_mount):
 
 
 def test_each_unusable_mount_has_a_series_that_alerts(bench, server, new_mount, zk):
-    bench.expect_log(" (WARN|ERROR) ")
+    bench.expect_log(r" (WARN|ERROR) +zkc ")
     for name in ("healthy", "removed", "denied", "denied-later", "admin-only"):
         zk.create(f"/{name}")
     zk.set_acls("/denied", [make_acl("ip", "192.0.2.1", all=True)])

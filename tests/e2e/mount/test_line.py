@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.bench import BROKEN_LINE, ZKFS
+from harness.bench import BROKEN_LINE, NO_QUORUM, ZKFS
 from harness.ensemble import Ensemble
 from harness.mounts import Mount
 from harness.name_server import NameServer
@@ -310,7 +310,7 @@ def test_connection_that_is_reset_behind_an_event(tap, new_mount, zk):
 def test_server_with_a_quorum_is_found_under_readers(bench, new_network, new_names, start_mount):
     """Readers of a read-only server get what they ask for while the mount moves, and no probe of a server
     that is away leaves a descriptor."""
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     network = new_network(["c", "s1", "s2", "s3"])
     hosts = [network[f"s{n}"] for n in (1, 2, 3)]
     servers = Ensemble(bench, ["zkserver"] * 3, hosts, **{"readonlymode.enabled": "true"})

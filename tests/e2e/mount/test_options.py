@@ -7,7 +7,7 @@ import socket
 
 import pytest
 
-from harness.bench import REPO, ZKFS
+from harness.bench import NO_QUORUM, REPO, ZKFS
 from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import Mount
@@ -172,7 +172,7 @@ def test_read_only_server(bench):
         client = ensemble.client([server])
         client.sync("/f")
         client.stop()
-    bench.expect_log(r" WARN ", r"ERROR")
+    bench.expect_log(NO_QUORUM)
     ensemble.servers[0].close_clients()
     for server in others:
         server.close_clients()

@@ -133,7 +133,7 @@ def test_no_watch_outlives_its_inode(server, new_mount, zk):
 def test_limit_on_watches_ends_the_connection_at_most_once(bench, new_mount, zk):
     """The server closes the connection of a setWatches that exceeds it, but only refuses a read."""
     bench.expect_log(BROKEN_LINE)
-    bench.expect_log(r" WARN ")
+    bench.expect_log(r" WARN +(limits refusing watch|zkc )", r" WARN .*a background read was refused")
     zk.create("/f", b"value")
     mount = new_mount()
     assert mount.read("f") == b"value"

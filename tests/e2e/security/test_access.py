@@ -42,7 +42,7 @@ def test_other_hash_for_digest_ids(server):
 
 def test_unknown_hash_is_refused_at_the_start(new_server, bench):
     """Ours only: Apache's server ends too, but says so in a stack trace."""
-    bench.expect_log(r" ERROR ")
+    bench.expect_log("ERROR server cannot use DigestAuthenticationProvider")
     server = new_server("zkserver", DigestAuthenticationProvider__digestAlg="SHA-7")
     server.start(wait=False)
     assert server.process.wait() != 0

@@ -43,7 +43,7 @@ def log_in(monkeypatch, realm, server, principal):
 
 
 def test_a_server_without_its_key_does_not_start(bench, realm, new_server):
-    bench.expect_log(" ERROR ")
+    bench.expect_log("ERROR sasl .* has no key for")
     path = bench.path("jaas.conf")
     for keytab in (realm.folder / "nowhere.keytab", realm.keytab("somebody")):
         path.write_text(keytab_section("Server", keytab, f"{SERVICE}@TEST.ZK"))

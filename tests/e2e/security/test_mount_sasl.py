@@ -7,7 +7,7 @@ import shutil
 import time
 
 import pytest
-from harness.bench import ZKFS
+from harness.bench import NO_QUORUM, ZKFS
 from harness.curator import Curator, compile_curator
 from harness.files import mode
 from harness.mounts import Mount
@@ -266,7 +266,7 @@ def secure_ensemble(request, new_ensemble, authority, jaas):
 @pytest.mark.threads
 def test_outage_and_change_of_leader(bench, secure_ensemble, authority, login_of):
     """Events, locks and writes over TLS with a login, through both."""
-    bench.expect_log(LOST, r" WARN ")
+    bench.expect_log(LOST, NO_QUORUM)
     hosts = ",".join(f"localhost:{server.secure_port}" for server in secure_ensemble.servers)
     tls = ["tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder}/client.pem"]
     options = [*tls, f"auth_file={login_of('bob')}", "acl=auth::cdrwa", "session_timeout=60"]

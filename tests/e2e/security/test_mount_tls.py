@@ -96,7 +96,7 @@ def test_nobody_else_can_use_the_connection(bench, closed_mount, closed_server, 
 @pytest.mark.slow
 def test_ensemble_that_went_back(bench, closed_mount, closed_server):
     """The server refuses the session, and tells how far it is on a connection of its own, by TLS, too."""
-    bench.expect_log(r"ERROR zkc zxid regression", r" WARN ")
+    bench.expect_log(r"ERROR zkc zxid regression", r" WARN +(zkc |limits refusing session)")
     client = closed_server.client()
     client.create("/f", b"0")
     for number in range(20):

@@ -233,7 +233,7 @@ def test_a_server_without_sasl_says_so_once(bench, new_server, jaas):
      "libsasl2 has no DIGEST-MD5; install libsasl2-modules"),
 ])
 def test_a_server_that_could_let_nobody_in_does_not_start(bench, new_server, jaas, text, environment, said):
-    bench.expect_log(" ERROR ")
+    bench.expect_log("ERROR sasl ")
     jaas.write_text(text + "\n")
     server = server_of(new_server, "zkserver", jaas, sessionRequireClientSASLAuth="true")
     server.environment = environment

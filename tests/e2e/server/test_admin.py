@@ -119,7 +119,6 @@ def test_version_and_print_cmd(command):
 
 def test_start_that_cannot_work_says_so(command, stopped, server_kind, new_server, bench):
     """Ours tells it by words and exit status; the script cannot know a second after the start."""
-    bench.expect_log(r" ERROR ")
     running = new_server(server_kind, "running").start()
     stopped.settings["clientPort"] = running.port
     stopped.write_config()
@@ -388,7 +387,7 @@ def test_unknown_key_warns_and_the_server_starts(bench, new_server):
     "key, value", [("tickTime", "fast"), ("clientPort", "x"), ("dataDir", None)]
 )
 def test_config_that_cannot_be_meant_stops_the_start(bench, stopped, server_kind, key, value):
-    bench.expect_log(r" ERROR ")
+    bench.expect_log("ERROR config ")
     stopped.settings[key] = value
     stopped.write_config()
     stopped.start(wait=False)

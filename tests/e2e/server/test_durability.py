@@ -147,7 +147,7 @@ def test_garbage_behind_the_last_record(new_server, bench):
 
 def test_corrupt_record_in_the_middle_stops_the_start(new_server, bench):
     """Ours only: a bad record with good ones behind it is damage, not a torn tail."""
-    bench.expect_log(r" ERROR ")
+    bench.expect_log("ERROR server cannot recover")
     server = new_server("zkserver").start()
     conn = server.raw()
     for number in range(20):
@@ -248,7 +248,7 @@ def test_force_sync_no_does_not_wait(disk):
 
 def test_disk_that_fails_ends_the_server_and_acknowledges_nothing(disk, bench, server_kind):
     """Rule L1: a failed fsync is never tried again."""
-    bench.expect_log(r" (WARN|ERROR) ")
+    bench.expect_log(r"ERROR (log|server) cannot write the transaction log")
     conn = disk.raw()
     conn.ok(z.CREATE, z.create_body("/x", b"acknowledged"))
     disk.order.write_text("fail")
@@ -313,7 +313,7 @@ def test_apaches_data_directory_opens_as_it_is(new_server, server_kind, files):
 @pytest.mark.own_server()
 def test_logs_without_a_snapshot_are_not_trusted(server, bench):
     """Rule L9: a directory whose snapshots were lost must not come up as an emptier tree."""
-    bench.expect_log(r" ERROR ")
+    bench.expect_log("ERROR server cannot recover")
     server.raw().ok(z.CREATE, z.create_body("/x"))
     server.stop()
     for snapshot in (server.data / "version-2").glob("snapshot.*"):
@@ -364,7 +364,7 @@ def test_old_files_are_purged_by_default(new_server):
 
 
 def test_newest_snapshot_is_damaged_the_one_before_is_used(new_server, server_kind, bench):
-    bench.expect_log(r" WARN ")
+    bench.expect_log(r" WARN +store cannot load snapshot")
     server = new_server(server_kind, snapCount=50, autopurge__snapRetainCount=5).start()
     conn = server.raw()
     for number in range(200):

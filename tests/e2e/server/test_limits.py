@@ -23,7 +23,7 @@ class Calm:
 
     def __init__(self, server, bench, lines):
         self.server, self.lines = server, lines
-        bench.expect_log(r" WARN ")
+        bench.expect_log(r" WARN +net closing the connection")
         server.raw().ok(z.CREATE, z.create_body("/before"))
         self.memory = server.resident_bytes()
 
@@ -84,7 +84,7 @@ def test_request_over_the_limit_is_an_error_of_its_own(new_server):
 
 @pytest.mark.parametrize("size", [5001, 100_000], ids=["no request", "too large for one"])
 def test_what_cannot_be_a_request_closes_the_connection(new_server, bench, size):
-    bench.expect_log(r" WARN ")
+    bench.expect_log(r" WARN +net closing the connection")
     server = new_server("zkserver", jute__maxbuffer=5000).start()
     conn = server.raw()
     kind = 999 if size == 5001 else z.SET_DATA
@@ -251,7 +251,7 @@ def test_unread_answers_take_bounded_memory(server, bench):
 
 @pytest.mark.own_server(maxClientCnxns=5)
 def test_more_connections_from_one_address_than_allowed(server, bench):
-    bench.expect_log(r" WARN ")
+    bench.expect_log(r" WARN +net too many connections")
     kept = [server.raw() for _ in range(5)]
 
     def is_let_in():
