@@ -50,7 +50,7 @@ struct fusefs_setup {
  * mount table, which a remount may have changed; may be NULL. */
 char *fusefs_check_state(int state_fd, const struct fusefs_options *options, const char *ensemble,
                          const char *shown);
-/* The same for what only a running daemon is spared: an unfit cache_dir, and options that conflict with held locks or stored modes.
+/* The same for what only -o takeover checks: an unfit cache_dir, and options that conflict with held locks or stored modes.
  * Its time grows with the state. */
 char *fusefs_check_change(int state_fd, const struct fusefs_options *options);
 /* The same for the flags of a remount, which may change ro and noexec only. Unless is_complete, a flag that is not given stays. */
@@ -59,6 +59,18 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
 pid_t fusefs_find_daemon(int state_fd);
 /* Returns the daemon's fusefs_setup.settings, for the caller to free; NULL if it has saved none. */
 char *fusefs_read_settings(int state_fd);
+/* Whether the daemon itself refuses changes: it has the option ro, and no remount has lifted that. */
+bool fusefs_is_read_only(int state_fd);
+
+/* How a successor differs from the daemon that has saved a state. */
+enum fusefs_difference {
+    FUSEFS_NO_STATE,      /* none was saved, so no daemon can continue the mount */
+    FUSEFS_SAME_OPTIONS,  /* or the state does not tell */
+    FUSEFS_OTHER_OPTIONS, /* with the same login and acl= */
+    FUSEFS_OTHER_ACCESS,  /* another login or acl=, which only a server can check */
+};
+enum fusefs_difference fusefs_compare_options(int state_fd, const struct fusefs_options *options);
+
 /* As fusefs_connect, in a temporary session that may use the members which the daemon has learned. stop_fd ends the wait when it
  * is readable. *trouble is as from fusefs_describe_trouble. -EPERM: *trouble says what the login or acl= would break. */
 int fusefs_try_connection(const struct fusefs_options *options, int state_fd, int timeout_ms,

@@ -154,10 +154,22 @@ static void warn_of_dropped_acl(const struct successor *s, int state_fd)
     free(settings);
 }
 
-/* The table does not show that an ordinary user's mount is read-only. */
-static char *check_header(const struct successor *s, int state_fd, bool is_served)
+/* Returns the flags that are in effect, for the caller to free; NULL if they are unknown. The mount table lacks ro for an ordinary
+ * user's mount, and in a mount namespace to which the mount was propagated. */
+static char *find_flags(const struct successor *s, int state_fd)
 {
     char *shown = geteuid() == 0 ? remount_find_in_table("/proc/self/mounts", s->mountpoint) : NULL;
+    if (shown == NULL || !fusefs_is_read_only(state_fd)) {
+        return shown;
+    }
+    char *flags = xasprintf("%s,ro", shown);
+    free(shown);
+    return flags;
+}
+
+static char *check_header(const struct successor *s, int state_fd, bool is_served)
+{
+    char *shown = find_flags(s, state_fd);
     char *obstacle = fusefs_check_state(state_fd, &s->options->fs, s->ensemble, shown);
     const char *lifted =
         is_served && shown != NULL ? remount_find_lifted(&s->options->fs, shown) : NULL;
@@ -316,6 +328,20 @@ static char *check_running(const struct successor *s, enum holder_message *found
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
 
+/* -o takeover of a mount without a daemon. Only what differs is checked, so that a restart needs no server. */
+static char *check_vacant(const struct successor *s, enum fusefs_difference difference,
+                          enum holder_message *found, struct holder_fds *fds)
+{
+    if (difference == FUSEFS_OTHER_ACCESS) {
+        return check_running(s, found, fds);
+    }
+    char *obstacle = check_header(s, fds->fd[HOLDER_STATE], false);
+    if (obstacle == NULL && difference == FUSEFS_OTHER_OPTIONS) {
+        obstacle = fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
+    }
+    return obstacle;
+}
+
 /* ---- the commit ------------------------------------------------------------------------------- */
 
 /* Whether the descriptor has become readable in that time. */
@@ -419,8 +445,13 @@ static bool take(const struct successor *s, enum holder_message found, struct ho
 static int refuse(const struct successor *s, enum holder_message found, const char *obstacle,
                   struct holder_fds *fds)
 {
-    log_error(MODULE, "cannot take over %s: %s%s", s->mountpoint, obstacle,
-              found == HOLDER_SERVED ? "; its daemon keeps serving" : "");
+    const char *outcome = "";
+    if (found == HOLDER_SERVED) {
+        outcome = "; its daemon keeps serving";
+    } else if (found == HOLDER_VACANT && s->options->takeover) {
+        outcome = "; it has no daemon, so start one with the old options, or without takeover";
+    }
+    log_error(MODULE, "cannot take over %s: %s%s", s->mountpoint, obstacle, outcome);
     holder_close(fds);
     return -EBUSY;
 }
@@ -432,14 +463,24 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         return 0;
     }
     bool was_served = found == HOLDER_SERVED;
-    char *obstacle =
-        was_served ? check_running(s, &found, out) : check_header(s, out->fd[HOLDER_STATE], false);
+    bool may_mount_anew = !was_served;
+    char *obstacle;
+    if (was_served) {
+        obstacle = check_running(s, &found, out);
+    } else if (s->options->takeover) {
+        enum fusefs_difference difference =
+            fusefs_compare_options(out->fd[HOLDER_STATE], &s->options->fs);
+        may_mount_anew = difference == FUSEFS_NO_STATE;
+        obstacle = check_vacant(s, difference, &found, out);
+    } else {
+        obstacle = check_header(s, out->fd[HOLDER_STATE], false);
+    }
     int err = 0;
     log_debug(MODULE, "step: commit, or refuse");
     if (poll(&(struct pollfd){ .fd = s->signal_fd, .events = POLLIN }, 1, 0) > 0) {
         refuse(s, found, "interrupted", out);
         err = -EINTR;
-    } else if (obstacle != NULL && was_served) {
+    } else if (obstacle != NULL && !may_mount_anew) {
         err = refuse(s, found, obstacle, out);
     } else if (obstacle != NULL) {
         log_warn(MODULE, "cannot take over %s: %s; mounting anew, so its open files fail",
@@ -447,7 +488,7 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         successor_release(out);
     } else if (!take(s, found, out)) {
         guard_set_deadline(s->guard, -1);
-        if (was_served) {
+        if (was_served || found == HOLDER_SERVED) {
             err = refuse(s, HOLDER_NONE, "its guard has ended, or does not answer", out);
         }
         holder_close(out); /* otherwise the guard's deadline has just passed */

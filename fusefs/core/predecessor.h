@@ -20,6 +20,8 @@ struct mount_predecessor {
 /* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. */
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
                           const struct mount_predecessor *known);
+/* Whether the mount that has saved this log refuses changes. */
+bool mount_was_read_only(const uint8_t *log, size_t len);
 
 enum mount_access {
     MOUNT_ACCESS_READ,

@@ -155,10 +155,15 @@ static bool was_remounted(const char *theirs, const char *ours, const char *show
            (agree_on(ours, theirs, "noexec") || agree_on(ours, shown, "noexec"));
 }
 
+static bool has_state(const struct journal_header *header)
+{
+    return header->init_len != 0 && atomic_load(&header->range) != 0;
+}
+
 static char *find_obstacle(const struct journal_header *theirs, const struct journal_header *ours,
                            const char *shown)
 {
-    if (theirs->init_len == 0 || atomic_load(&theirs->range) == 0) {
+    if (!has_state(theirs)) {
         return xstrdup("its state has not been saved");
     }
     if (theirs->pid_namespace != ours->pid_namespace) {
@@ -300,6 +305,51 @@ static struct mount_predecessor describe_predecessor(const struct settings *sett
     };
     free(ours);
     return known;
+}
+
+bool fusefs_is_read_only(int state_fd)
+{
+    struct journal_header *header = xcalloc(1, sizeof(*header));
+    struct buf log = BUF_EMPTY;
+    bool is_read_only = journal_read_header(state_fd, header) == 0 &&
+                        has_effect(header->fixed_options, "ro", strlen("ro")) &&
+                        journal_read_log(state_fd, &log) == 0 &&
+                        mount_was_read_only(log.data, log.len);
+    buf_fini(&log);
+    free(header);
+    return is_read_only;
+}
+
+static enum fusefs_difference compare_settings(const struct settings *theirs,
+                                               const struct fusefs_options *options)
+{
+    if ((theirs->login != 0 && theirs->login != takeover_check_hash_login(options)) ||
+        describe_predecessor(theirs, options).has_other_acl) {
+        return FUSEFS_OTHER_ACCESS;
+    }
+    struct buf text = BUF_EMPTY;
+    fusefs_options_print(options, &text);
+    char *ours = buf_take_str(&text);
+    bool is_same = !theirs->text || strstr(theirs->text, ours);
+    free(ours);
+    return is_same ? FUSEFS_SAME_OPTIONS : FUSEFS_OTHER_OPTIONS;
+}
+
+enum fusefs_difference fusefs_compare_options(int state_fd, const struct fusefs_options *options)
+{
+    struct journal_header *header = xcalloc(1, sizeof(*header));
+    struct buf log = BUF_EMPTY;
+    enum fusefs_difference difference = FUSEFS_SAME_OPTIONS;
+    bool is_readable = journal_read_header(state_fd, header) == 0;
+    if (is_readable && !has_state(header)) {
+        difference = FUSEFS_NO_STATE;
+    } else if (is_readable && journal_read_log(state_fd, &log) == 0) {
+        const struct settings settings = find_settings(&log);
+        difference = compare_settings(&settings, options);
+    }
+    buf_fini(&log);
+    free(header);
+    return difference;
 }
 
 /* Whether the daemon with these settings is known to have another cache_dir, or none. */

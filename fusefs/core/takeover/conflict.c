@@ -10,6 +10,7 @@
 #include "fusefs/core/predecessor.h"
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/load.h"
+#include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/times.h"
 #include "fusefs/options/options.h"
 
@@ -153,6 +154,18 @@ char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_op
     }
     saved_state_fini(&s);
     return conflict;
+}
+
+bool mount_was_read_only(const uint8_t *log, size_t len)
+{
+    struct saved_mount saved = { 0 };
+    struct record r;
+    for (const uint8_t *at = log; record_next(&at, log + len, &r);) {
+        if (r.type == RECORD_MOUNT) {
+            format_mount(&r, &saved);
+        }
+    }
+    return saved.is_read_only != 0;
 }
 
 /* ---- what a new login must be allowed ---------------------------------------------------------------------------------- */

@@ -312,6 +312,27 @@ def test_a_takeover_completes_if_the_guard_is_killed_while_the_daemon_leaves(ben
     replace(mount, "kill")
 
 
+# ---- after a crash -------------------------------------------------------------------------------
+
+
+def test_a_refused_takeover_changes_nothing_after_a_crash(new_mount, zk):
+    options = ["takeover", *PATIENT]
+    mount = new_mount(options=options)
+    with Users(mount, new_mount("other"), zk) as users:
+
+        def attempts():
+            for changed, cause in (
+                ("allow_other", "cannot change to rw,allow_other"),
+                ("lock_dir=/locks", "lock_dir= cannot change"),
+                ("acl=unknown:bob:r", "the servers reject acl="),
+            ):
+                done = run(mount, ",".join([*options, changed]))
+                assert done.returncode == 32 and cause in done.stderr
+
+        replace(mount, "kill", attempts)
+        users.noticed_nothing()
+
+
 # ---- remount -------------------------------------------------------------------------------------
 
 
@@ -337,3 +358,14 @@ def test_a_remount_fails_if_it_cannot_apply_an_option(new_mount):
     assert "a remount has lifted ro" in refusal(mount, "ro,noatime")
     take_over(mount, "rw", "noatime")
     mount.write("f", b"3")
+
+
+def test_ro_is_kept_where_the_mount_table_lacks_it(bench, new_mount):
+    """As in a container to which the mount was propagated."""
+    mount = new_mount(options=[*PATIENT, "ro"])
+    bench.run(["mount", "-i", "-o", "remount,bind,rw", mount.path])
+    assert "its options ro cannot change to rw" in refusal(mount, "rw")
+    take_over(mount, *PATIENT, "ro")
+    with pytest.raises(OSError) as raised:
+        mount.write("f", b"1")
+    assert raised.value.errno == errno.EROFS
