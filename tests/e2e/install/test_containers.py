@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness import sasl
+from harness import privileges, sasl
 from harness.bench import BIN, REPO, ZKCLI
 from harness.machines import Machines
 from harness.ports import free_port
@@ -289,6 +289,21 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
         if Path(f"/proc/{pid}/comm").read_text() == "zkserver\n":
             os.kill(pid, signal.SIGTERM)
     assert [pod.wait() for pod in pods] == [0, 0, 0]
+
+
+@pytest.mark.parametrize(
+    "host, first, myid",
+    [("zk-1", "zk-0.zk", "2"), ("zk-3", "zk-0.zk", None), ("zk-3", "zk-3.zk", "1"), ("zk-3", "0.0.0.0", "1"), ("zk-3", "zk-a", "1")],
+)
+def test_a_pod_does_not_take_the_id_of_another(bench, container, host, first, myid):
+    privileges.require(privileges.NAMESPACES)
+    named = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host]
+    done = container(*named, ENTRYPOINT, "zkserver", "version", ZOO_SERVERS=f"{first}:1:2 zk-1.zk:1:2")
+    if myid:
+        assert done.returncode == 0 and bench.path("data/myid").read_text() == f"{myid}\n"
+    else:
+        assert done.returncode == 1 and "zk-3 has no id, and server.1 is zk-0" in done.stderr
+        assert os.listdir(bench.path("data")) == os.listdir(bench.path("conf")) == []
 
 
 @pytest.mark.parametrize("image", ["zkfs", "zkserver"])
