@@ -10,6 +10,7 @@ RUN apt-get update && \
     groupadd --gid 1000 zkfs && \
     useradd --uid 1000 --gid zkfs --home-dir /nonexistent --no-create-home zkfs && \
     install -d -o zkfs -g zkfs /mnt/zk
+COPY containers/zkfs-supervisor /usr/bin/
 
 USER 1000:1000
 ENTRYPOINT ["zkfs", "-f"]

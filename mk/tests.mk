@@ -179,7 +179,7 @@ lint: lint-arrows ## layering of includes, purity of the core, clang-tidy, gcc's
 	@tests/lint
 
 # ---- packages -----------------------------------------------------------------------------------
-.PHONY: check-packages check-dist check-arm64
+.PHONY: check-packages check-dist check-kubernetes check-arm64
 check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in a fresh Debian system; DEBIAN=trixie makes them there, OVER=v0.1.0 installs them over that release
 	@scripts/deps packages
 	@$(if $(OVER)$(DEBIAN),,IS_INNER=yes $(MAKE) --no-print-directory test-programs)
@@ -188,6 +188,13 @@ check-packages: $(if $(DEBIAN),,deb) ## install, use and remove the packages in 
 check-dist: deb dist ## build, package and install the source tarball as an ordinary user; use the binary tarball on glibc 2.34
 	@IS_INNER=yes $(MAKE) --no-print-directory dist-bin
 	$(Q)tests/packages/dist
+
+check-kubernetes: ## build the images, and test them and the chart on a confined cluster; F=test_mount.py selects
+	@tests/kubernetes/check-machine
+	@scripts/deps test kubernetes
+	@$(MAKE) --no-print-directory deb
+	$(Q)tests/kubernetes/prepare
+	$(Q)/usr/bin/python3 -m pytest -n 3 --dist loadfile tests/kubernetes/$(F)
 
 check-arm64: ## build for arm64 in a fresh Debian system, and run the unit tests there by qemu
 	@scripts/deps packages

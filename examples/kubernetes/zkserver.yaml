@@ -1,4 +1,14 @@
-# An ensemble of three, each with its own volume: docs/containers.md.
+# Generated from chart/templates/zkserver.yaml by scripts/render-manifests.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: zk
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: zkserver}
+---
+# The address for clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,15 +31,7 @@ spec:
     - {name: quorum, port: 2888}
     - {name: election, port: 3888}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: zk
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: zkserver}
----
+# The ensemble, with a volume for each member. Read docs/containers.md before you scale it.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -39,6 +41,8 @@ spec:
   replicas: 3
   # No pod is ready before a majority runs. Updates are still rolling.
   podManagementPolicy: Parallel
+  # A replaced pod has a new address. DNS caches must drop the old one before the next pod is replaced.
+  minReadySeconds: 35
   selector:
     matchLabels: {app: zkserver}
   template:
@@ -67,6 +71,8 @@ spec:
                 server.1=zk-0.zk-members:2888:3888;2181
                 server.2=zk-1.zk-members:2888:3888;2181
                 server.3=zk-2.zk-members:2888:3888;2181
+            # A sole member is an ensemble too, so that others can join it.
+            - {name: ZOO_STANDALONE_ENABLED, value: "false"}
             # Snapshots and log on one disk.
             - {name: ZOO_DATA_LOG_DIR, value: /data}
             # The image, like Apache's, does not purge by default.
@@ -83,8 +89,15 @@ spec:
             httpGet: {path: /live, port: admin}
             periodSeconds: 10
             failureThreshold: 6
+          # The Service must drop the pod before its clients reconnect, or they wait on a dead address.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sleep, "5"]
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

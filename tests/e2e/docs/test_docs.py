@@ -90,7 +90,7 @@ def test_configurations_to_begin_with(bench):
 def test_pages_name_this_release():
     """In the names of tarballs and images."""
     release = re.search(r"^release=(\S+)", (REPO / "scripts/version").read_text(), re.M)[1]
-    files = [*(REPO / page for page in PAGES), *REPO.glob("examples/kubernetes/*.yaml")]
+    files = [*(REPO / page for page in PAGES), *REPO.glob("examples/kubernetes/**/*.yaml")]
     named = {found for file in files for found in re.findall(r"\bzk(?:fs|server)[-:](\d+\.\d+\.\d+)", file.read_text())}
     assert named == {release}
     assert f"This is version {release}," in (REPO / TOUR).read_text()

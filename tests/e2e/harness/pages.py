@@ -45,10 +45,6 @@ ELSEWHERE = {
     "tar xzf zkfs-": ("tests/packages/glibc", "-xzf zkfs-"),
     "zkfs-0.3.0/install": ("tests/packages/installed", "tree/install"),
     "scripts/deps build run": ("Makefile", "scripts/deps build run"),
-    "docker build": ("tests/packages/story", "build zkserver.Containerfile"),
-    "docker run": ("tests/packages/story", "./zkserver-entrypoint"),
-    "docker exec": ("tests/packages/story", "zkcli -server 127.0.0.1:2190"),
-    "kubectl ": ("tests/e2e/install/test_containers.py", "examples/kubernetes/zkserver.yaml"),
     "make sim": ("tests/run-all", 'make("sim", "sim '),
     "make": ("tests/run-all", 'build("rel"'),
     "examples/": ("tests/e2e/docs/test_examples.py", '"run.sh"'),
@@ -87,8 +83,8 @@ def read_blocks(page):
 
 
 def runs_elsewhere(page, command):
-    """Also if it is a part of the example whose page this is, or the packages' test types the page."""
-    if Path(page).name in (REPO / "tests/packages/story").read_text():
+    """Also if it is a part of the example whose page this is, or a release step types the page."""
+    if any(Path(page).name in (REPO / file).read_text() for file in ("tests/packages/story", "tests/kubernetes/node.py")):
         return True
     example = (REPO / page).with_name("run.sh")
     if example.exists() and Path(command.split()[0]).name in example.read_text():

@@ -329,6 +329,7 @@ def test_a_refused_takeover_changes_nothing_after_a_crash(new_mount, zk):
                 done = run(mount, ",".join([*options, changed]))
                 assert done.returncode == 32 and cause in done.stderr
 
+        mount.sync()
         replace(mount, "kill", attempts)
         users.noticed_nothing()
 

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The main process of the DaemonSet's pods, without Kubernetes. tests/kubernetes has the rest."""
+import errno
+import os
+import signal
+
+import pytest
+
+from harness.bench import BIN, BROKEN_LINE, REPO
+from harness.servers import NEVER_MS
+from harness.takeover import PATIENT
+from harness.waiting import NO_FILE, wait_for
+
+pytestmark = pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
+
+
+@pytest.fixture
+def server_kind():
+    return "zkserver"
+
+
+@pytest.fixture
+def tree(bench):
+    volume = bench.path("volume")
+    volume.mkdir()
+    bench.run(["mount", "--make-shared", "-t", "tmpfs", "tmpfs", volume])
+    yield volume / "tree"
+    bench.run(["umount", "-l", volume])
+
+
+class Pod:
+    def __init__(self, bench, name, hosts, tree):
+        self.private = bench.path(name)
+        self.private.mkdir()
+        env = {"PATH": f"{BIN}:{os.environ['PATH']}", "TMPDIR": str(self.private)}
+        self.process = bench.spawn([REPO / "containers/zkfs-supervisor", hosts, tree, *PATIENT], name, ours=True, env=env)
+        wait_for(self.process.log, (self.private / "started").exists)
+
+    def await_daemon(self, number):
+        """Returns the pid of the pod's nth daemon, once that serves."""
+        wait_for(self.process.log, lambda: self.process.log().count(" mounted on ") == number)
+        return int(wait_for("the pid file", (self.private / "zkfs.pid").read_text, ignoring=NO_FILE))
+
+
+def test_the_mount_outlasts_a_crash_a_rollout_and_its_undo(bench, server, tree):
+    bench.expect_log(BROKEN_LINE, "mounting anyway")
+    old = Pod(bench, "old", server.hosts, tree)
+    wait_for("it is connected", lambda: "state connected" in (tree / ".zk/session").read_text())
+    (tree / "f").write_bytes(b"1")
+    with open(tree / "f", "rb", buffering=0) as file:
+        os.kill(old.await_daemon(1), signal.SIGKILL)
+        old.await_daemon(2)
+        new = Pod(bench, "new", server.hosts, tree)
+        new.await_daemon(1)
+        assert new.process.terminate() == 0
+        daemon = old.await_daemon(3)
+        assert file.read() == b"1"
+
+    old.process.signal(signal.SIGTERM)
+    wait_for(old.process.log, lambda: "terminating" in old.process.log())
+    os.kill(daemon, signal.SIGTERM)  # as the supervisor does after 30 s
+    assert old.process.wait() == 0
+    with pytest.raises(OSError) as raised:
+        (tree / "f").write_bytes(b"2")
+    assert raised.value.errno == errno.EROFS

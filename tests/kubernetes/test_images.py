@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The guide's docker commands, with podman on the confined node."""
+import shutil
+
+import pytest
+from node import HERE, RELEASE, read_guide
+
+SERVER, SERVER_WITH_LOGINS = read_guide()["A server"]
+(MOUNT,) = read_guide()["A mount"]
+
+
+@pytest.fixture(scope="module")
+def engine(node):
+    node.sh("mkdir bin /etc/containers")
+    shutil.copy(HERE / "docker", node.root / "root/bin")
+    shutil.copy("/etc/containers/policy.json", node.root / "etc/containers")
+    node.sh("docker load -i /images/images.tar")
+
+
+@pytest.fixture(autouse=True)
+def no_containers(node, engine):
+    yield
+    node.sh("docker rm -af; docker volume rm -a")
+
+
+def test_server_and_mount(node):
+    assert "[zookeeper]" in node.sh(SERVER)
+    # The node has its own /dev and /etc.
+    node.sh("chmod 666 /dev/fuse; echo $(docker inspect -f '{{.NetworkSettings.IPAddress}}' zk) zk1 zk2 zk3 >>/etc/hosts")
+    node.sh(f"({MOUNT}) >/var/log/mount.log 2>&1 &")
+    node.wait_to_see("mounted on /mnt/zk", "cat /var/log/mount.log")
+    node.sh("docker exec --latest sh -c 'printf 8000 >/mnt/zk/port'")
+    assert node.sh("docker exec zk zkcli get /port") == "8000"
+
+
+def test_server_with_logins(node):
+    node.sh("cat >users", read_guide("text")["A server"][0])
+    assert "[zookeeper]" in node.sh(SERVER_WITH_LOGINS)
+
+
+# Unlike Docker, podman would mount a writable /tmp.
+READ_ONLY = "--read-only --read-only-tmpfs=false"
+
+
+@pytest.mark.parametrize("options", ["--user 1001", READ_ONLY, f"--user 1001 {READ_ONLY}", "-e ZOO_CONF_DIR=/tmp"])
+def test_server_is_healthy_and_restarts(node, options):
+    node.sh(f"docker run -d --name zk {options} zkserver:{RELEASE}")
+    for command in ("docker exec zk zkcli create /port 8000; docker restart zk", "docker healthcheck run zk"):
+        node.wait_to_see("Mode: standalone", "docker exec zk zkserver-entrypoint status")
+        node.sh(command)
+    assert node.sh("docker exec zk zkcli get /port") == "8000"

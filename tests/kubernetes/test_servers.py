@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The servers scale and restart behind a DNS cache of 30 s, under twenty writing sessions."""
+import pytest
+from node import CHART, wait_for
+from scaling import SCALE, STEPS, check, start_sole_server
+
+
+@pytest.fixture(scope="module")
+def writer(node):
+    return start_sole_server(node)
+
+
+def refusal(node, voters):
+    return node.refusal(SCALE + f"scale {voters} 0")
+
+
+def test_one_grows_to_three(node, writer):
+    assert "by two at a time" in refusal(node, 5)
+    node.upgrade("server.replicas=3")
+    assert "cannot change until" in refusal(node, 5)
+    node.sh(SCALE + "scale 3 0")
+    check(node, writer, 3, 0, may_pause=True)
+
+
+def test_a_pod_without_a_line_stores_no_id(node, writer):
+    node.sh("kubectl scale statefulset/zk --replicas=4")
+    node.wait_to_see("zk-3 has no id", "kubectl logs zk-3")
+    assert node.sh("cat /volumes/*/myid | sort").split() == ["1", "2", "3"]
+    # kubectl now owns the field, so Helm has to take it back.
+    node.sh(f"helm upgrade zkfs {CHART} --reuse-values --force-conflicts")
+    wait_for("three pods", lambda: node.get("statefulset/zk")["status"]["replicas"] == 3)
+
+
+@pytest.mark.parametrize("step", [line.partition("#")[0].strip() for line in STEPS.splitlines()])
+def test_step_of_the_guide(node, writer, step):
+    voters, observers = map(int, step.split()[1:])
+    if observers:
+        assert f"first set server.replicas={voters},server.observers={observers}" in refusal(node, voters)
+    node.sh(SCALE + step)
+    check(node, writer, voters, observers)
+
+
+def test_rolling_restart(node, writer):
+    node.sh("kubectl rollout restart statefulset/zk; kubectl rollout status statefulset/zk")
+    check(node, writer, 3, 0)

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Steps from and to one server, in which the other members are a majority."""
+import pytest
+from scaling import SCALE, check, start_sole_server
+
+
+@pytest.fixture(scope="module")
+def writer(node):
+    return start_sole_server(node)
+
+
+def test_new_members_wait_for_a_server_that_does_not_answer(node, writer):
+    pid = node.sh("pgrep -x zkserver")
+    node.sh(f"kill -STOP {pid}")
+    node.upgrade("server.replicas=3")
+    node.wait_to_see("True", "kubectl get pod zk-2 -o jsonpath='{.status.conditions[0].status}'")
+    # Longer than the DNS cache hides them from each other.
+    assert "timed out" in node.refusal("kubectl wait --for=condition=Ready pod/zk-2 --timeout=45s")
+    node.run(f"kill -CONT {pid}")  # unless the liveness probe has restarted it
+    node.sh(SCALE + "scale 3 0")
+    assert writer()["missing"] == []
+    check(node, writer, 3, 0)
+
+
+@pytest.mark.parametrize("voters, observers", [(1, 2), (1, 0), (3, 0)])
+def test_down_to_one_and_up_on_the_old_volumes(node, writer, voters, observers):
+    node.sh(SCALE + f"scale {voters} {observers}")
+    check(node, writer, voters, observers, may_pause=True)
