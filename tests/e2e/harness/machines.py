@@ -36,7 +36,8 @@ scp() {{ local to=${{!#}}; cp "${{@:1:$#-1}}" "{}/${{to%%:*}}${{to#*:}}"; }}
 class Machines:
     """names: of the hosts. servers: where the package zkserver was installed, whose server runs."""
 
-    ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
+    # The default cache of Kerberos tickets is in /tmp, which the hosts share with this machine.
+    ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "KRB5CCNAME": "FILE:/var/lib/krb5cc"}
 
     def __init__(self, bench, network, names, servers):
         self._network = network
