@@ -12,10 +12,12 @@
 
 #include "common/assert.h"
 #include "common/buf.h"
+#include "common/clock.h"
 #include "common/hosts.h"
 #include "common/list.h"
 #include "common/xalloc.h"
 #include "client/zkc/zkc_probe.h"
+#include "client/zkc/zkc_probe_limit.h"
 #include "client/connection.h"
 #include "client/probe_connection.h"
 #include "client/security.h"
@@ -39,6 +41,13 @@ struct server {
     struct host_lookup found;                                    /* by lock */
 };
 
+/* An address that has been probed for a silence. */
+struct probed {
+    struct list link;
+    char address[ADDRESS_BYTES];
+    struct zkc_probe_limit limit;
+};
+
 struct zkc_discovery {
     pthread_mutex_t lock;
     unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
@@ -55,7 +64,9 @@ struct zkc_discovery {
     uint64_t verifications_ended; /* by lock; a job of an earlier one is abandoned */
     int verification_error;       /* by lock */
     char quorum[ADDRESS_BYTES];   /* by lock; where a probe has found one; "": nowhere */
-    bool is_alive;                /* by lock; a probe has had a sign of life */
+    struct list probed;           /* by lock; owned */
+    char own[ADDRESS_BYTES];      /* by lock; of zkc_discovery_probe_life; "": none */
+    bool is_alive;                /* by lock; that address has given a sign of life */
     uint64_t quorum_discards;     /* by lock; a job from before the last one is ignored */
 };
 
@@ -72,6 +83,9 @@ static void leave_locked(struct zkc_discovery *s)
         free(server->found.no_ticket);
         hosts_free(server->host, 1);
         free(server);
+    }
+    list_for_each_safe (l, next, &s->probed) {
+        free(list_entry(l, struct probed, link));
     }
     security_fini(&s->security);
     free(s->chroot);
@@ -144,6 +158,7 @@ struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
     s->on_result = on_result;
     s->owner = owner;
     list_init(&s->servers);
+    list_init(&s->probed);
     add_servers(s, options->hosts, true);
     return s;
 }
@@ -503,6 +518,63 @@ bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES
     return out[0] != '\0';
 }
 
+static struct zkc_probe_limit *limit_of_locked(struct zkc_discovery *s,
+                                               const struct address *address)
+{
+    list_for_each (l, &s->probed) {
+        struct probed *known = list_entry(l, struct probed, link);
+        if (strcmp(known->address, address->text) == 0) {
+            return &known->limit;
+        }
+    }
+    struct probed *added = xcalloc(1, sizeof(*added));
+    memcpy(added->address, address->text, sizeof(added->address));
+    list_push_back(&s->probed, &added->link);
+    return &added->limit;
+}
+
+/* Returns whether another ruok follows. */
+static bool take_ruok(struct job *e, bool is_answered)
+{
+    struct zkc_discovery *s = e->discovery;
+    pthread_mutex_lock(&s->lock);
+    if (is_answered && strcmp(s->own, e->address.text) == 0 && s->on_result) {
+        s->is_alive = true;
+        s->on_result(s->owner);
+    }
+    bool goes_on =
+        zkc_probe_limit_end_ruok(limit_of_locked(s, &e->address), is_answered, clock_now_ms());
+    pthread_mutex_unlock(&s->lock);
+    return goes_on;
+}
+
+/* A healthy quorum answers its probe before the series gets far. */
+enum { RUOK_PAUSE_US = 10000 };
+
+static void *ask_life(void *arg)
+{
+    struct job e;
+    take_probe(arg, &e);
+    while (take_ruok(&e, zkc_probe_is_alive(&e.address, &e.plan))) {
+        usleep(RUOK_PAUSE_US);
+    }
+    end_probe(&e);
+    pthread_mutex_lock(&e.discovery->lock);
+    leave_locked(e.discovery);
+    return NULL;
+}
+
+static void start_ruok_locked(struct zkc_discovery *s, const struct address *address,
+                              const struct security *security, struct tls_context *tls)
+{
+    struct zkc_probe_limit *limit = limit_of_locked(s, address);
+    int64_t now_ms = clock_now_ms();
+    if (zkc_probe_limit_begin_ruok(limit, now_ms) &&
+        !start_probe(s, ask_life, address, NULL, security, tls)) {
+        zkc_probe_limit_end_ruok(limit, false, now_ms);
+    }
+}
+
 static void on_quorum(void *arg)
 {
     const struct job *e = arg;
@@ -522,16 +594,24 @@ static void *ask_quorum(void *arg)
     zkc_probe_quorum(&e.address, &e.plan, e.discovery->chroot, &e.evidence, on_quorum, &e);
     end_probe(&e);
     pthread_mutex_lock(&e.discovery->lock);
+    zkc_probe_limit_end_quorum(limit_of_locked(e.discovery, &e.address));
     leave_locked(e.discovery);
     return NULL;
 }
 
 void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *address,
-                                const struct zkc_evidence *evidence,
+                                bool is_only_alternative, const struct zkc_evidence *evidence,
                                 const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    start_probe(s, ask_quorum, address, evidence, security, tls);
+    struct zkc_probe_limit *limit = limit_of_locked(s, address);
+    if (zkc_probe_limit_begin_quorum(limit, is_only_alternative, clock_now_ms()) &&
+        !start_probe(s, ask_quorum, address, evidence, security, tls)) {
+        zkc_probe_limit_end_quorum(limit);
+    }
+    if (is_only_alternative) {
+        start_ruok_locked(s, address, security, tls);
+    }
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -547,23 +627,12 @@ bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES])
     return is_found;
 }
 
-static void *ask_life(void *arg)
-{
-    struct job e;
-    take_probe(arg, &e);
-    bool is_alive = zkc_probe_is_alive(&e.address, &e.plan);
-    end_probe(&e);
-    pthread_mutex_lock(&e.discovery->lock);
-    e.discovery->is_alive |= is_alive && e.quorum_discards == e.discovery->quorum_discards;
-    report(e.discovery);
-    return NULL;
-}
-
 void zkc_discovery_probe_life(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls)
 {
     pthread_mutex_lock(&s->lock);
-    start_probe(s, ask_life, address, NULL, security, tls);
+    memcpy(s->own, address->text, sizeof(s->own));
+    start_ruok_locked(s, address, security, tls);
     pthread_mutex_unlock(&s->lock);
 }
 
@@ -580,6 +649,7 @@ void zkc_discovery_discard_quorum(struct zkc_discovery *s)
 {
     pthread_mutex_lock(&s->lock);
     s->is_alive = false;
+    s->own[0] = '\0';
     s->quorum_discards++;
     s->quorum[0] = '\0';
     pthread_mutex_unlock(&s->lock);

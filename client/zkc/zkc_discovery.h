@@ -63,9 +63,9 @@ void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evide
 /* Whether one was found since the last call: its address. */
 bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
 
-/* Starts zkc_probe_quorum. Several may be under way. */
+/* Starts zkc_probe_quorum. zkc_probe_limit.h may prevent that. */
 void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *address,
-                                const struct zkc_evidence *evidence,
+                                bool is_only_alternative, const struct zkc_evidence *evidence,
                                 const struct security *security, struct tls_context *tls);
 /* Whether one has succeeded since the last call: its address. */
 bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES]);

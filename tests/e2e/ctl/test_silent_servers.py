@@ -202,6 +202,29 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
     assert_boots_connect(site, balancer)
 
 
+@pytest.mark.long("waits for a lease")
+def test_probe_that_a_load_balancer_gives_to_the_silent_server_is_not_the_last(new_site):
+    site = new_site()
+    silent, healthy = site.ensemble.followers()
+    mount = site.mount(site.proxy(*[silent.hosts] * 3, *[healthy.hosts] * 30), f"session_timeout={SESSION_S}")
+    jobs = site.start_jobs(["lock", mount / "lock"])
+    site.silence(silent, "frozen")
+    outlast_lease(SESSION_S)
+    site.finish(jobs)
+
+
+@pytest.mark.apache
+def test_probes_do_not_pile_up_beside_a_frozen_leader(bench, new_site):
+    """Apache's follower keeps a connection whose session waits for the leader, even if the client has closed it."""
+    site = new_site("apache")
+    follower = site.ensemble.followers()[0]
+    mount = site.mount(follower.hosts, f"session_timeout={SESSION_S}")
+    site.start_jobs(["lock", mount / "lock"])
+    freeze(site.ensemble.leader())
+    outlast_lease(SESSION_S)
+    assert 2 <= follower.four_letter("cons").count(f"/{site.network['h'].address}:") <= 3  # the mount, its probe, and a ruok
+
+
 def prepare_login(bench):
     """Returns the settings of zkserver, and the option of a mount."""
     bench.path("jaas.conf").write_text(section("Server", DIGEST, user_bob="secret"))
