@@ -30,6 +30,7 @@ struct zkc_state {
      * has. What is asked of the ensemble now is answered after that. */
     bool is_uncertain;
     bool refuses_metadata; /* the servers reject the ACL that new files get with the option posix */
+    bool is_3_4;           /* the server is ZooKeeper 3.4, which has no containers and no TTLs */
     int64_t id;            /* of the session that is, or was last, connected */
     int timeout_ms;        /* of that session, as negotiated */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */
@@ -77,6 +78,12 @@ enum {
 static inline bool stat_is_ephemeral(const struct Stat *stat)
 {
     return stat->ephemeralOwner != 0 && stat->ephemeralOwner != INT64_MIN;
+}
+
+/* False for the result of some creates on ZooKeeper 3.4. Every read of the znode has its times. */
+static inline bool stat_has_times(const struct Stat *stat)
+{
+    return stat->ctime != 0 || stat->mtime != 0 || stat->czxid == 0;
 }
 
 enum zkc_step_type { ZKC_STEP_CHECK, ZKC_STEP_CREATE, ZKC_STEP_SET, ZKC_STEP_DELETE };

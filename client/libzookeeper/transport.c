@@ -30,7 +30,6 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list sockets = { &sockets, &sockets };         /* by lock */
 static struct transport_plan current_plan = { .tls = NULL }; /* by lock */
 static struct identity last_identity;                        /* by lock */
-static bool lacks_who_am_i;   /* a server has closed a connection because of it */
 static char *current_subject; /* by lock; owned; of the client certificate; NULL: none */
 static char last_error[TRANSPORT_ERROR_BYTES]; /* by lock */
 
@@ -129,8 +128,7 @@ static struct connection *find_or_create(int fd)
         const struct connection_plan plan = { .tls = current_plan.tls,
                                               .security = current_plan.security,
                                               .may_wait = current_plan.may_wait,
-                                              .asks_identity =
-                                                  current_plan.asks_identity && !lacks_who_am_i,
+                                              .asks_identity = current_plan.asks_identity,
                                               .host = s->host };
         s->connection = connection_new(fd, &plan);
         list_push_back(&sockets, &s->link);
@@ -191,9 +189,11 @@ static void on_failure(int fd, const struct connection *c)
 {
     pthread_mutex_lock(&lock);
     snprintf(last_error, sizeof(last_error), "%s: %s", find_locked(fd)->host, connection_error(c));
-    lacks_who_am_i = lacks_who_am_i || connection_lacks_who_am_i(c);
     struct transport_plan plan = current_plan;
     pthread_mutex_unlock(&lock);
+    if (connection_lacks_who_am_i(c) && plan.on_no_who_am_i) {
+        plan.on_no_who_am_i(plan.arg);
+    }
     if (connection_is_refused(c) && plan.on_refused) {
         plan.on_refused(plan.arg);
     }

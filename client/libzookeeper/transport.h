@@ -31,8 +31,9 @@ struct transport_plan {
     size_t count;
     bool may_wait; /* the reading thread may block on the KDC */
     /* Send whoAmI after each login, for transport_get_identity. ZooKeeper before 3.7 closes the
-     * connection then, and the process stops asking. */
+     * connection then, and the reading thread calls on_no_who_am_i. */
     bool asks_identity;
+    void (*on_no_who_am_i)(void *arg);
     /* Called on the reading thread when a server rejects the login. May be NULL. */
     void (*on_refused)(void *arg);
     /* Called on the reading thread with all received data, before the library sees it; with NULL and 0 when the

@@ -77,6 +77,7 @@ int zkc_start(struct zkc *z)
 {
     zoo_set_debug_level(log_is_enabled(LOG_TRACE) ? ZOO_LOG_LEVEL_DEBUG : ZOO_LOG_LEVEL_INFO);
     z->heard_ms = z->lost_ms = clock_now_ms();
+    zkc_trial_init(&z->trial);
     int err = zkc_session_open(z);
     if (err) {
         zkc_session_retry(z, err);
@@ -90,11 +91,20 @@ int zkc_start(struct zkc *z)
     return 0;
 }
 
+/* Needs no lock: a redial begins before connected is cleared, and ends after it is set. */
+static bool counts_as_connected(const struct zkc *z)
+{
+    if (z->connected) {
+        return true;
+    }
+    return z->trial.is_redialing || z->connected;
+}
+
 void zkc_drain(struct zkc *z, int timeout_ms)
 {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
     pthread_mutex_lock(&z->lock);
-    while (z->connected && z->in_flight_count + z->parked_count > 0 &&
+    while ((z->trial.is_redialing || (z->connected && z->in_flight_count + z->parked_count > 0)) &&
            clock_now_ms() < deadline_ms) {
         zkc_sleep_locked(z, DRAIN_LOOK_MS);
     }
@@ -164,7 +174,8 @@ const struct ACL_vector *zkc_new_acl(const struct zkc *z)
 /* What a new connection sets is written before it counts as connected, and so is read after that. */
 void zkc_get_state(struct zkc *z, struct zkc_state *out)
 {
-    out->is_connected = z->connected;
+    out->is_connected = counts_as_connected(z);
+    out->is_3_4 = z->trial.is_3_4;
     out->is_read_only = out->is_connected && z->read_only;
     out->is_offline = !out->is_connected && z->offline;
     out->is_uncertain = clock_boot_ms() >= z->dial.certain_until_ms;
@@ -185,7 +196,7 @@ bool zkc_is_auth_refused(struct zkc *z)
 
 static const char *state_name_locked(const struct zkc *z)
 {
-    if (z->connected) {
+    if (counts_as_connected(z)) {
         return z->read_only ? "read-only" : "connected";
     }
     return z->offline ? "offline" : z->reopen ? "expired" : "connecting";
@@ -204,7 +215,7 @@ void zkc_get_info(struct zkc *z, struct zkc_info *out)
     out->certificate_expiry_s = atomic_load(&z->dial.expiry.not_after_s);
     out->parked = z->parked_count;
     out->in_flight = z->in_flight_count;
-    if (z->connected) {
+    if (counts_as_connected(z)) {
         snprintf(out->server, sizeof(out->server), "%s", z->server);
         out->timeout_ms = z->timeout_ms;
     }

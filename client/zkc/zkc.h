@@ -137,7 +137,7 @@ void zkc_uncork(struct zkc *z);
 void zkc_withdraw(struct zkc *z, uint64_t errand);
 
 /* Removes the session's watches of the path: of its data and existence, of its children.
- * ZNOWATCHER: there is none; ZUNIMPLEMENTED: the server is too old. What a read that was sent
+ * ZNOWATCHER: there is none, or the server is too old to remove it. What a read that was sent
  * before has left goes too. */
 void zkc_unwatch(struct zkc *z, const char *path, bool data, bool children, zkc_done_fn done,
                  void *arg);

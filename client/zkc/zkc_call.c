@@ -25,7 +25,7 @@ bool zkc_call_is_watching_acl(const struct zkc_call *call)
     return call->op == ZKC_OP_GET_ACL && (call->flags & ZKC_WATCH);
 }
 
-static bool is_write(const struct zkc_call *call)
+bool zkc_call_is_write(const struct zkc_call *call)
 {
     return call->op >= ZKC_OP_SET && call->op <= ZKC_OP_MULTI;
 }
@@ -106,6 +106,7 @@ static void unlink_locked(struct zkc *z, struct zkc_call *call)
     list_remove(&call->link);
     if (!call->is_parked) {
         z->in_flight_count--;
+        z->writes_in_flight -= zkc_call_is_write(call);
         return;
     }
     call->is_parked = false;
@@ -141,7 +142,7 @@ enum { THROTTLE_PAUSE_MS = 10, THROTTLE_PAUSE_MS_MAX = 320 };
 
 static bool is_change(const struct zkc_call *call)
 {
-    return is_write(call) && !call->is_lease;
+    return zkc_call_is_write(call) && !call->is_lease;
 }
 
 /* Whether they are equal, or one is an ancestor of the other. */
@@ -204,7 +205,7 @@ static bool must_hold_locked(const struct zkc *z, const struct zkc_call *call, i
         return false;
     }
     if (!zkc_call_is_read(call)) {
-        return is_write(call) && rc == ZTHROTTLEDOP;
+        return zkc_call_is_write(call) && rc == ZTHROTTLEDOP;
     }
     /* The znode's delete may be next, and then its ACL cannot be read again. */
     if (call->op == ZKC_OP_GET_ACL && rc != ZTHROTTLEDOP && !(call->flags & ZKC_WATCH)) {
@@ -295,7 +296,7 @@ void zkc_call_take_back(struct zkc *z)
 static void note_stats_locked(struct zkc *z, const struct zkc_call *call,
                               const struct zkc_result *result)
 {
-    if (result->stat && call->path) {
+    if (result->stat && call->path && stat_has_times(result->stat)) {
         zkc_regression_note_locked(z, result->name ? result->name : call->path, result->stat);
     }
     for (int i = 0; call->steps && i < call->steps->count; i++) {
@@ -323,7 +324,7 @@ static void note_anchor_locked(struct zkc *z, const struct zkc_call *call,
     bool is_deleted = result->rc == ZOK && call->op == ZKC_OP_DELETE;
     if (is_missing || is_deleted) {
         note_deleted_locked(z, call->path);
-    } else if (result->rc == ZOK && result->stat) {
+    } else if (result->rc == ZOK && result->stat && stat_has_times(result->stat)) {
         zkc_anchors_note(&z->anchors, result->name ? result->name : call->path, result->stat);
     }
 }
@@ -356,13 +357,27 @@ static void on_watch(zhandle_t *zh, int type, int state, const char *path, void 
     }
 }
 
-/* libzookeeper has finished with the call, for better or worse. */
-static void on_answer(struct zkc_call *call, struct zkc_result *result)
+/* Whether the call is repeated after a redial. The server cannot have applied a request that it lacks. */
+static bool awaits_redial_locked(struct zkc *z, const struct zkc_call *call, int rc)
+{
+    if (!z->trial.is_redialing || z->stopping) {
+        return false;
+    }
+    bool is_rejected =
+        call->op == ZKC_OP_CREATE && !call->is_emulated && zkc_trial_lacks_locked(z, call);
+    return (is_rejected || zkc_call_is_read(call)) &&
+           (rc == ZUNIMPLEMENTED || is_unanswered_locked(z, rc));
+}
+
+void zkc_call_on_answer(struct zkc_call *call, struct zkc_result *result)
 {
     struct zkc *z = call->zkc;
     pthread_mutex_lock(&z->lock);
-    if (is_write(call) && is_unanswered_locked(z, result->rc)) {
+    if (zkc_call_is_write(call) && is_unanswered_locked(z, result->rc)) {
         z->needs_sync = true;
+    }
+    if (call->is_trial && !is_unanswered_locked(z, result->rc)) {
+        zkc_trial_on_answered_locked(z, call);
     }
     if (!call->done) {
         list_remove(&call->link);
@@ -373,13 +388,14 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
     /* An answer, though the connection ends with it. */
     bool is_unknown = result->rc == ZSESSIONCLOSEDREQUIRESASLAUTH;
     bool is_unanswered = !is_unknown && is_unanswered_locked(z, result->rc);
+    z->answered_ms = is_unanswered ? z->answered_ms : clock_now_ms();
+    if (awaits_redial_locked(z, call, result->rc) ||
+        (!is_unanswered && !is_unknown && must_hold_locked(z, call, result->rc))) {
+        hold_locked(z, call);
+        pthread_mutex_unlock(&z->lock);
+        return;
+    }
     if (!is_unanswered) {
-        z->answered_ms = clock_now_ms();
-        if (!is_unknown && must_hold_locked(z, call, result->rc)) {
-            hold_locked(z, call);
-            pthread_mutex_unlock(&z->lock);
-            return;
-        }
         z->throttle.pause_ms = 0;
         note_anchor_locked(z, call, result);
     }
@@ -415,13 +431,13 @@ static void on_answer(struct zkc_call *call, struct zkc_result *result)
 static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *arg)
 {
     struct zkc_result result = { .rc = rc, .stat = stat, .value = value, .value_len = len };
-    on_answer((struct zkc_call *)arg, &result);
+    zkc_call_on_answer((struct zkc_call *)arg, &result);
 }
 
 static void on_stat(int rc, const struct Stat *stat, const void *arg)
 {
     struct zkc_result result = { .rc = rc, .stat = stat };
-    on_answer((struct zkc_call *)arg, &result);
+    zkc_call_on_answer((struct zkc_call *)arg, &result);
 }
 
 static void on_watched_stat(int rc, const struct Stat *stat, const void *arg)
@@ -435,7 +451,7 @@ static void on_names(int rc, const struct String_vector *names, const struct Sta
                      const void *arg)
 {
     struct zkc_result result = { .rc = rc, .stat = stat, .names = names };
-    on_answer((struct zkc_call *)arg, &result);
+    zkc_call_on_answer((struct zkc_call *)arg, &result);
 }
 
 static void on_acl(int rc, struct ACL_vector *acl, struct Stat *stat, const void *arg)
@@ -445,16 +461,16 @@ static void on_acl(int rc, struct ACL_vector *acl, struct Stat *stat, const void
         acl_pins_note_read(&z->pins, acl);
     }
     struct zkc_result result = { .rc = rc, .stat = stat, .acl = acl };
-    on_answer((struct zkc_call *)arg, &result);
+    zkc_call_on_answer((struct zkc_call *)arg, &result);
 }
 
 static void on_created(int rc, const char *name, const struct Stat *stat, const void *arg)
 {
     struct zkc_result result = { .rc = rc, .stat = stat, .name = name };
-    on_answer((struct zkc_call *)arg, &result);
+    zkc_call_on_answer((struct zkc_call *)arg, &result);
 }
 
-static void on_void(int rc, const void *arg)
+void zkc_call_on_void(int rc, const void *arg)
 {
     struct zkc_call *call = (struct zkc_call *)arg;
     struct zkc_result result = { .rc = rc };
@@ -468,7 +484,7 @@ static void on_void(int rc, const void *arg)
     if (call->op == ZKC_OP_UNWATCH) {
         zkc_members_on_unwatched(call->zkc, call->path);
     }
-    on_answer(call, &result);
+    zkc_call_on_answer(call, &result);
 }
 
 static int hand_over_get(struct zkc *z, struct zkc_call *call, watcher_fn watcher)
@@ -502,11 +518,15 @@ static int hand_over_read(struct zkc *z, struct zkc_call *call)
 
 static int hand_over_write(struct zkc *z, struct zkc_call *call)
 {
+    call->is_emulated = zkc_trial_lacks_locked(z, call);
+    if (call->is_emulated) {
+        return zkc_emulation_hand_over_locked(z, call);
+    }
     switch (call->op) {
     case ZKC_OP_SET:
         return zoo_aset(z->zh, call->path, call->data, call->len, call->version, on_stat, call);
     case ZKC_OP_SET_ACL:
-        return zoo_aset_acl(z->zh, call->path, call->version, &call->acl, on_void, call);
+        return zoo_aset_acl(z->zh, call->path, call->version, &call->acl, zkc_call_on_void, call);
     case ZKC_OP_CREATE:
         return zoo_acreate2_ttl(z->zh, call->path, call->data, call->len,
                                 call->acl.count > 0 ? &call->acl : zkc_new_acl(z), call->mode,
@@ -514,16 +534,16 @@ static int hand_over_write(struct zkc *z, struct zkc_call *call)
     case ZKC_OP_UNWATCH:
         /* Declared as a pointer to the completion, and used as the completion itself. */
         return zoo_aremove_all_watches(z->zh, call->path, (ZooWatcherType)call->mode, 0,
-                                       (void_completion_t *)on_void, call);
+                                       (void_completion_t *)zkc_call_on_void, call);
     case ZKC_OP_TREE: {
         int rc = zkc_trees_hand_over_locked(z, call);
         return rc == ZOK ? zoo_aexists(z->zh, call->path, 0, on_stat, call) : rc;
     }
     case ZKC_OP_DELETE:
-        return zoo_adelete(z->zh, call->path, call->version, on_void, call);
+        return zoo_adelete(z->zh, call->path, call->version, zkc_call_on_void, call);
     default:
         return zoo_amulti(z->zh, call->steps->count, call->steps->ops, call->steps->results,
-                          on_void, call);
+                          zkc_call_on_void, call);
     }
 }
 
@@ -598,6 +618,7 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call, size_t followe
     }
     list_push_back(&z->in_flight, &call->link);
     z->in_flight_count++;
+    z->writes_in_flight += zkc_call_is_write(call);
     z->asked_ms = clock_now_ms();
     z->requests[call->op]++;
     if (call->is_covered) {
@@ -608,6 +629,7 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call, size_t followe
         transport_hide_watches(z->io.socket, false);
     }
     if (rc == ZOK) {
+        zkc_trial_on_sent_locked(z, call);
         return ZOK;
     }
     if (rc == ZMARSHALLINGERROR || rc == ZSYSTEMERROR) {
@@ -625,11 +647,17 @@ static int hand_over_locked(struct zkc *z, struct zkc_call *call, size_t followe
     return rc;
 }
 
+bool zkc_call_can_send_parked_locked(const struct zkc *z)
+{
+    return !list_is_empty(&z->parked) &&
+           zkc_trial_allows_locked(z, list_entry(z->parked.next, struct zkc_call, link));
+}
+
 void zkc_call_send_parked_locked(struct zkc *z, struct list *refused)
 {
     /* Counted before: one that cannot be sent is parked again. */
     size_t count = z->parked_count < ZKC_BATCH ? z->parked_count : ZKC_BATCH;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && zkc_call_can_send_parked_locked(z); i++) {
         struct zkc_call *call = list_entry(z->parked.next, struct zkc_call, link);
         unlink_locked(z, call);
         if (hand_over_locked(z, call, count - i - 1) != ZOK) {
@@ -646,7 +674,7 @@ static bool may_send_locked(const struct zkc *z, const struct zkc_call *call)
         return false;
     }
     bool must_gather = (call->flags & ZKC_MANY && z->io.waits) || zkc_call_is_watching_acl(call);
-    return !must_gather && z->parked_count == 0;
+    return !must_gather && z->parked_count == 0 && zkc_trial_allows_locked(z, call);
 }
 
 /* Sends or parks the call. Returns its answer if it can do neither. */

@@ -26,10 +26,12 @@
 #include "client/zkc/zkc.h"
 #include "client/zkc/zkc_anchors.h"
 #include "client/zkc/zkc_dial.h"
+#include "client/zkc/zkc_emulation.h"
 #include "client/zkc/zkc_regression.h"
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
 #include "client/zkc/zkc_trees.h"
+#include "client/zkc/zkc_trial.h"
 #include "client/zkc/zkc_watches.h"
 
 enum zkc_op {
@@ -76,6 +78,7 @@ struct zkc {
     struct zkc_io io;
     struct zkc_dial dial; /* the I/O thread's */
     struct zkc_trees trees;
+    struct zkc_trial trial;
     struct zkc_watches watches;
     struct acl_pins pins;
     struct zkc_throttle throttle;          /* by lock */
@@ -123,6 +126,7 @@ struct zkc {
     uint64_t timers_started;  /* by lock */
     size_t parked_count;      /* by lock */
     size_t in_flight_count;   /* by lock */
+    size_t writes_in_flight;  /* by lock */
     uint64_t requests[ZKC_OP_COUNT]; /* by lock */
 };
 
@@ -149,6 +153,9 @@ struct zkc_call {
     struct hlink by_errand; /* in errands */
     bool is_parked;
     bool is_lease; /* see struct zkc_step */
+    bool is_trial; /* when it was sent, as the next: zkc_features.h */
+    bool is_emulated;
+    struct zkc_emulation emulation;
     struct zkc *zkc;
     enum zkc_op op;
     unsigned flags;
@@ -176,6 +183,7 @@ struct zkc_call *zkc_call_new(struct zkc *z, enum zkc_op op, const char *path, u
                               zkc_done_fn done, void *arg);
 /* Reads can be repeated. */
 bool zkc_call_is_read(const struct zkc_call *call);
+bool zkc_call_is_write(const struct zkc_call *call);
 /* Whether it is a getACL with ZKC_WATCH, a request that cannot set a watch itself. */
 bool zkc_call_is_watching_acl(const struct zkc_call *call);
 /* The server, or the library before it has sent the request, says by this that the session is the matter, or the
@@ -185,6 +193,10 @@ bool zkc_is_lost(int rc);
 int zkc_wait_ms(const struct zkc *z);
 
 void zkc_call_free(struct zkc_call *call);
+/* For completions: libzookeeper has finished with the call. Without the lock. */
+void zkc_call_on_answer(struct zkc_call *call, struct zkc_result *result);
+/* The completion of a request whose reply has no body; arg is the call. */
+void zkc_call_on_void(int rc, const void *arg);
 /* Answers a list of calls that nobody else can see any more. Without the lock. */
 void zkc_call_fail_all(struct list *calls, int rc);
 /* Sends the call, parks it, or answers that there is no server. Without the lock. */
@@ -198,6 +210,8 @@ void zkc_call_take_back(struct zkc *z);
 void zkc_call_end_throttle_locked(struct zkc *z);
 /* Does that once their pause is over and nothing is in flight. Returns what is left of the pause, or -1. Without the lock. */
 int zkc_call_resume_throttled(struct zkc *z);
+/* Whether there is a parked call that need not wait for a trial. */
+bool zkc_call_can_send_parked_locked(const struct zkc *z);
 /* Sends the oldest ZKC_BATCH parked calls; those with which something is wrong go to refused. The handle is the caller's. */
 void zkc_call_send_parked_locked(struct zkc *z, struct list *refused);
 /* Sends the pins that no write waits for. Returns whether there were any. The handle is the caller's. */

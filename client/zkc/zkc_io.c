@@ -34,8 +34,9 @@ static bool send_parked(struct zkc *z, bool waits_next)
     bool is_needed = false;
     if (z->connected && zkc_watches_are_restored(z)) {
         is_needed = zkc_call_send_pins_locked(z);
+        is_needed = zkc_trial_send_check_locked(z) || is_needed;
         if (list_is_empty(&z->throttle.calls)) {
-            is_needed = is_needed || z->parked_count > 0;
+            is_needed = is_needed || zkc_call_can_send_parked_locked(z);
             zkc_call_send_parked_locked(z, &refused);
         }
     }

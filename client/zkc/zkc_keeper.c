@@ -103,6 +103,7 @@ static bool check_doubtful_locked(struct zkc *z, int64_t now_ms)
         return false;
     }
     z->doubtful = true;
+    z->trial.is_redialing = false;
     return true;
 }
 

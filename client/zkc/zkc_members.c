@@ -50,6 +50,10 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     struct zkc *z = (struct zkc *)arg;
     struct zkc_members *m = &z->dial.members;
     (void)stat;
+    zkc_trial_on_config(z, rc);
+    if (!z->options->follows_members) {
+        return;
+    }
     if (rc != ZOK) {
         log_debug("zkc", "cannot read " ZOO_CONFIG_NODE ": %s", zerror(rc));
         m->is_stale = m->is_stale || rc == ZTHROTTLEDOP;
@@ -85,7 +89,7 @@ static void on_config_changed(zhandle_t *zh, int type, int state, const char *pa
 
 void zkc_members_on_connected(struct zkc *z)
 {
-    z->dial.members.is_stale = z->options->follows_members;
+    z->dial.members.is_stale = true;
 }
 
 void zkc_members_on_unwatched(struct zkc *z, const char *path)

@@ -4,7 +4,8 @@
 
 /*
  * Follows /zookeeper/config, and passes the members to zkc_discovery.h. It is read on each connection, regardless of the chroot,
- * and watched if it names a client port. A member is verified before each use (zkc_discovery_verify). I/O thread only. Private to zkc*.c.
+ * because zkc_features.h needs it too. With follows_members it is watched if it names a client port.
+ * A member is verified before each use (zkc_discovery_verify). I/O thread only. Private to zkc*.c.
  */
 #include <stdbool.h>
 

@@ -68,6 +68,14 @@ void zkc_rotation_prefer(struct zkc_rotation *l, const char *address)
     }
 }
 
+void zkc_rotation_repeat(struct zkc_rotation *l)
+{
+    for (size_t i = 0; l->current < l->count && i < l->count; i++) {
+        l->targets[i].is_tried = i != l->current;
+    }
+    l->resume_ms = 0;
+}
+
 /* Doubled with each round that has failed. */
 static int longer(const struct zkc_rotation *l, int ms)
 {

@@ -54,6 +54,8 @@ void zkc_rotation_fini(struct zkc_rotation *l);
 void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count);
 /* Makes this address the next one, if it is there still. */
 void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
+/* Makes the last address the next one, without a pause. */
+void zkc_rotation_repeat(struct zkc_rotation *l);
 /* Call when the credentials have changed: ends every login backoff. */
 void zkc_rotation_reset_backoff(struct zkc_rotation *l);
 /* The address to be tried now; NULL: none for *wait_ms, -1: none before there are addresses. */

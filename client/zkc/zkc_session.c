@@ -51,12 +51,13 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
         zkc_witnesses_clear(&z->history.witnesses);
     }
     z->has_no_watches = false;
-    z->trees.is_unsupported = z->trees.is_unsupported && !is_new;
+    bool is_same_address = strcmp(server, z->server) == 0;
     z->client_id = *id;
     memcpy(z->server, server, sizeof(server));
     z->session_id = id->client_id;
     z->read_only = read_only;
     z->connected = true;
+    zkc_trial_on_connected_locked(z, is_same_address, !is_new);
     z->offline = false;
     z->doubtful = false;
     z->timeout_ms = zoo_recv_timeout(zh);
@@ -92,6 +93,26 @@ void zkc_session_get_evidence(struct zkc *z, struct zkc_evidence *out)
     pthread_mutex_unlock(&z->lock);
 }
 
+static void report_loss(struct zkc *z)
+{
+    /* First, because it never returns in a daemon that is leaving and has stopped its embedded server. */
+    z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
+    if (!z->trial.is_redialing) {
+        log_warn("zkc", "connection lost; reconnecting session=0x%llx server=%s",
+                 (unsigned long long)z->session_id, z->server);
+    }
+}
+
+void zkc_session_note_attempt_failed(struct zkc *z)
+{
+    pthread_mutex_lock(&z->lock);
+    bool was_redialing = atomic_exchange(&z->trial.is_redialing, false);
+    pthread_mutex_unlock(&z->lock);
+    if (was_redialing) {
+        report_loss(z);
+    }
+}
+
 static void on_disconnected(struct zkc *z)
 {
     pthread_mutex_lock(&z->lock);
@@ -103,10 +124,7 @@ static void on_disconnected(struct zkc *z)
     }
     pthread_mutex_unlock(&z->lock);
     if (was_connected) {
-        /* First, because it never returns in a daemon that is leaving and has stopped its embedded server. */
-        z->callbacks.on_state(z->callbacks.owner, ZKC_DISCONNECTED);
-        log_warn("zkc", "connection lost; reconnecting session=0x%llx server=%s",
-                 (unsigned long long)z->session_id, z->server);
+        report_loss(z);
     }
 }
 
@@ -120,7 +138,7 @@ static void on_expired(struct zkc *z, const char *why)
     if (z->connected) {
         z->lost_ms = clock_now_ms();
     }
-    z->connected = false;
+    z->connected = z->trial.is_redialing = false;
     z->reopen = true;
     z->resumes_session = false;
     z->expiries++;
@@ -235,7 +253,7 @@ void zkc_session_close(struct zkc *z)
     pthread_mutex_lock(&z->lock);
     zhandle_t *zh = z->zh;
     z->zh = NULL;
-    z->connected = false;
+    z->connected = z->trial.is_redialing = false;
     z->closing = true;
     bool keeps_session = z->keeps_session;
     pthread_mutex_unlock(&z->lock);

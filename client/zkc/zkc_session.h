@@ -26,5 +26,7 @@ void zkc_session_note_refused(struct zkc *z, const char *why);
 void zkc_session_reset_zxid(struct zkc *z);
 /* The I/O thread: what a learned server is checked against. */
 void zkc_session_get_evidence(struct zkc *z, struct zkc_evidence *out);
+/* Call when a connection attempt has failed. A redial (zkc_trial.h) is then reported as a lost connection. */
+void zkc_session_note_attempt_failed(struct zkc *z);
 
 #endif

@@ -395,7 +395,9 @@ static void on_request_done(void *arg, const struct zkc_result *answer)
     }
     if (e->path) {
         pthread_mutex_lock(&z->lock);
-        z->trees.is_unsupported = z->trees.is_unsupported || is_refused;
+        if (is_refused && is_answered && !z->trial.is_redialing) {
+            zkc_features_on_rejected(&z->trial.features, ZKC_FEATURE_ADD_WATCH);
+        }
         struct tree *t = find_locked(z, e->path, strlen(e->path));
         if (t && result.rc == ZOK) {
             t->is_confirmed = true;
@@ -433,7 +435,7 @@ void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg
 {
     struct buf request = BUF_EMPTY;
     pthread_mutex_lock(&z->lock);
-    bool is_unsupported = z->trees.is_unsupported;
+    bool is_unsupported = zkc_features_lack(&z->trial.features, ZKC_FEATURE_ADD_WATCH);
     pthread_mutex_unlock(&z->lock);
     if (is_unsupported) {
         done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });

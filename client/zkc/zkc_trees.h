@@ -38,7 +38,6 @@ struct zkc_result;
 struct zkc_trees {
     struct htable table;   /* by zkc's lock: those that this connection has */
     uint64_t connection;   /* by zkc's lock: which one that is */
-    bool is_unsupported;   /* by zkc's lock: by the servers of this session. Old ones end the connection, too */
     int64_t
         series_ms; /* by zkc's lock: monotonic; zkc_trees_watch_series_locked fails until then */
     atomic_uint refusals;  /* requests of this kind that a server has refused */

@@ -356,6 +356,12 @@ static void create_end(struct creation *c, int rc)
     } else if ((rc == ZSYSTEMERROR || in_doubt_is_unknown(rc)) && is_ephemeral(c->kind)) {
         control_forsake(core, c->dir, c->name, control_is_sequential(c->kind));
     }
+    if (rc == ZUNIMPLEMENTED && core->session.is_3_4) {
+        action_log(core, LOG_WARN, "control",
+                   "cannot create path=%s: containers and TTLs need ZooKeeper 3.5 or later, and "
+                   "the server is 3.4",
+                   c->path);
+    }
     c->done(c->arg, rc, node);
     core_unref(core, c->dir);
     value_unref(c->value);

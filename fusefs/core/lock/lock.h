@@ -19,6 +19,7 @@
 #include "fusefs/core/base/dirty.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/lock/lock_sm.h"
+#include "fusefs/core/lock/queue_reaper.h"
 #include "fusefs/core/step/request.h"
 
 struct core;
@@ -34,7 +35,7 @@ struct lock_table {
     uint8_t secret[LOCK_SECRET_BYTES]; /* random; with a lock's id it makes its GUID */
     bool has_refused_range;            /* that has been logged */
     bool is_doubtful;       /* nobody knows whether the session lives, and so whose the locks are */
-    bool has_no_containers; /* the server cannot make them */
+    struct queue_reaper reaper;
 };
 
 /* The listing of the queue that is sent together with a lock's create. */
@@ -64,6 +65,7 @@ struct lock {
     bool has_made_lock_dir;
     int lock_dir_answers;    /* to those creates, one for each name of the path */
     int lock_dir_depth;      /* of the last that has succeeded; 0: none */
+    bool has_plain_queue;    /* a server has refused it a container */
     bool has_made_queue;     /* together with its last create */
     bool has_removed_queue;  /* together with its entries, unless others were in it */
     enum lock_early_look early_look;

@@ -43,7 +43,4 @@ void lock_on_committed(void *lock, int rc);
 /* Deletes an entry of a create that was sent twice. */
 void lock_send_delete_extra(struct lock *l, const char *name);
 
-/* Deletes the queue of a file's lock if it is empty, and a mount has created it. */
-void lock_send_remove_queue(const struct lock *l);
-
 #endif

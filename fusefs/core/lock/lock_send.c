@@ -132,8 +132,8 @@ static void make_lock_dir(struct lock *l, const char *lock_dir)
 static void on_queue_made(void *arg, const struct zkc_result *result)
 {
     struct lock *l = arg;
-    bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->core->locks->has_no_containers;
-    l->core->locks->has_no_containers |= must_do_without;
+    bool must_do_without = result->rc == ZUNIMPLEMENTED && !l->has_plain_queue;
+    l->has_plain_queue |= must_do_without;
     const char *missing_dir = result->rc == ZNONODE ? l->core->options->lock_dir : NULL;
     bool makes_dir = missing_dir && !l->has_made_lock_dir;
     if (makes_dir) {
@@ -323,7 +323,7 @@ static void send_entries(struct lock *l, struct entries *e, zkc_done_fn done)
 
 static void send_make_queue(struct lock *l, zkc_done_fn done)
 {
-    int mode = l->core->locks->has_no_containers ? 0 : ZOO_CONTAINER;
+    int mode = l->core->session.is_3_4 || l->has_plain_queue ? ZOO_PERSISTENT : ZOO_CONTAINER;
     zk_request_create_mode(l->core, l->queue, NULL, -1, NULL, mode, -1, NULL, done, l);
 }
 
@@ -434,29 +434,6 @@ void lock_send_delete_extra(struct lock *l, const char *name)
     zk_request_delete(l->core, path, -1, NULL, NULL,
                       NULL); /* what is left of it ends with the session */
     free(path);
-}
-
-struct queue_removal {
-    struct core *core;
-    char *path; /* owned */
-};
-
-/* kazoo creates its queues with empty data, and fails if one disappears between two uses of a lock. */
-static void on_queue_read(void *arg, const struct zkc_result *result)
-{
-    struct queue_removal *q = arg;
-    if (result->rc == ZOK && !result->value && result->stat->numChildren == 0) {
-        zk_request_delete(q->core, q->path, -1, NULL, NULL, NULL);
-    }
-    free(q->path);
-    free(q);
-}
-
-void lock_send_remove_queue(const struct lock *l)
-{
-    struct queue_removal *q = xmalloc(sizeof(*q));
-    *q = (struct queue_removal){ l->core, xstrdup(l->queue) };
-    zk_request_get(l->core, q->path, 0, on_queue_read, q);
 }
 
 static void send_now(struct lock *l, enum lock_action request, const char *name)

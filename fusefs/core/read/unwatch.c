@@ -40,8 +40,6 @@ void unwatch_new_session(struct core *core)
 {
     free_all(&core->cache.table.dropped);
     free_all(&core->unwatch->rested);
-    core->unwatch->is_unsupported = core->unwatch->is_supported =
-        false; /* it may be another server */
 }
 
 struct removal {
@@ -57,8 +55,6 @@ static void on_removed(void *arg, const struct zkc_result *result)
     struct dropped_watch *d = r->dropped;
     free(r);
     u->in_flight--;
-    u->is_unsupported = u->is_unsupported || result->rc == ZUNIMPLEMENTED;
-    u->is_supported = u->is_supported || result->rc == ZOK || result->rc == ZNOWATCHER;
     if (in_doubt_is_unknown(result->rc) || result->rc == ZTHROTTLEDOP) {
         list_push_back(&u->rested, &d->link);
         return;
@@ -108,11 +104,10 @@ static void on_tick(void *arg, bool is_due)
     if (!is_due) {
         return;
     }
-    if (u->is_unsupported || MUTANT(UNWATCH)) {
+    if (MUTANT(UNWATCH)) {
         free_all(&u->rested);
     } else if (u->in_flight == 0 && core->session.is_connected) {
-        unsigned most = u->is_supported ? AT_ONCE : 1;
-        while (u->in_flight < most && !list_is_empty(&u->rested) &&
+        while (u->in_flight < AT_ONCE && !list_is_empty(&u->rested) &&
                background_has_room(core, BACKGROUND_IDLE)) {
             remove_unneeded(core,
                             list_entry(list_take_front(&u->rested), struct dropped_watch, link));

@@ -14,8 +14,7 @@
  * The end of a removal counts as if the watch had fired: what lives at the path by then, and thinks that it is watched, is read
  * again. A session's answers arrive in order, so nothing else can have lost a watch.
  *
- * Servers before 3.5 cannot remove watches, and close the connection of who asks: so the first removal goes alone.
- * There watches stay until they fire, and are not set again.
+ * ZooKeeper 3.4 cannot remove watches. There they stay until they fire or the connection ends.
  */
 #include <stdbool.h>
 
@@ -26,8 +25,6 @@ struct core;
 struct unwatch {
     struct list rested;  /* struct dropped_watch */
     unsigned in_flight;  /* removals without an answer yet */
-    bool is_supported;   /* the server has removed one; until then one at a time */
-    bool is_unsupported; /* it knows no such request */
 };
 
 void unwatch_init(struct unwatch *u);

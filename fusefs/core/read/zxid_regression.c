@@ -22,7 +22,10 @@ void zxid_regression_check(struct core *core, struct inode *inode, const struct 
     if (!inode_is_znode(inode) || !inode->stat_known) {
         return;
     }
-    const struct Stat known = inode->stat;
+    struct Stat known = inode->stat;
+    if (!stat_has_times(&known)) {
+        known.ctime = known.mtime = now->ctime;
+    }
     bool is_same_znode = known.czxid == now->czxid && known.ctime == now->ctime;
     bool has_same_data = known.mzxid == now->mzxid && known.mtime == now->mtime;
     bool is_behind = is_same_znode ? (!has_same_data && now->mzxid <= known.mzxid) ||

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef CLIENT_ZKC_ZKC_EMULATION_H
+#define CLIENT_ZKC_ZKC_EMULATION_H
+
+/*
+ * Serves a call whose request the server lacks (zkc_features.h) with requests of ZooKeeper 3.4. Each takes one round trip, and is
+ * answered in its place among the other calls. Private to zkc*.c.
+ *
+ *      create                  create. The reply's zxid gives the Stat but for its times, which an exists in the same burst adds.
+ *                              A sequential znode, or one that is gone by then, has none (stat_has_times).
+ *      container, TTL, tree    ZUNIMPLEMENTED
+ *      unwatch                 ZNOWATCHER. The server keeps the watch until it fires or the connection ends.
+ */
+#include <stdint.h>
+
+struct zkc;
+struct zkc_call;
+
+/* The reply to the create. */
+struct zkc_emulation {
+    int rc;
+    int64_t zxid;
+};
+
+/* Gives the requests to the library, and returns its error code. */
+int zkc_emulation_hand_over_locked(struct zkc *z, struct zkc_call *call);
+
+#endif
