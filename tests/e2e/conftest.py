@@ -37,8 +37,15 @@ _soft, _hard = resource.getrlimit(resource.RLIMIT_NOFILE)
 resource.setrlimit(resource.RLIMIT_NOFILE, (max(_soft, min(_hard, 16384)), _hard))
 
 
+@pytest.fixture(scope="session")
+def conda_packages(request):
+    """{package: its directory}, for the markers of the selected tests."""
+    wanted = {mark.args[0] for item in request.session.items for mark in item.iter_markers("conda")}
+    return {package: subprocess.check_output([REPO / "tests/conda-package", package], text=True).strip() for package in wanted}
+
+
 @pytest.fixture(scope="session", autouse=True)
-def private_namespaces():
+def private_namespaces(conda_packages):
     """Each worker has its own ports and mounts, and no test can reach another host. That needs privileges."""
     if privileges.lacks():
         privileges.watch_calls()

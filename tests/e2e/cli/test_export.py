@@ -41,6 +41,7 @@ def zkcli(bench, server):
     return run
 
 
+@pytest.mark.apache_old
 def test_a_subtree_survives_export_and_import(zkcli, zk, server):
     zk.create("/app", "é\n".encode())
     zk.create("/app/q", None)
@@ -101,6 +102,7 @@ def test_what_cannot_be_kept_is_named(bench, zkcli, zk):
     assert zkcli("diff", "/app", "/copy")[:2] == (FAILED, "")
 
 
+@pytest.mark.apache_old
 def test_a_refused_import_writes_nothing(zkcli, zk):
     good = [record("/"), record("/a", "1"), record("/b", "2")]
     truncated = export_of(*good)[:-20]
@@ -121,6 +123,7 @@ def test_a_refused_import_writes_nothing(zkcli, zk):
     assert zk.get("/old") == before
 
 
+@pytest.mark.apache_old
 def test_overwrites_and_deletes_only_when_asked(zkcli, zk):
     zk.create("/app", None)
     zk.create("/app/conf", b"a\nb\nc\n")
@@ -179,6 +182,7 @@ def test_data_is_never_readable_under_the_other_acl(zkcli, zk, server, tap):
 
 
 @pytest.mark.own_server
+@pytest.mark.apache_old
 def test_parents_that_forbid_children(zkcli, zk, tap):
     read_only = ["world:anyone:r"]
     text = export_of(record("/", "v", read_only, sequence=5), record("/a", "w", read_only))

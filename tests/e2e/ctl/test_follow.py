@@ -16,6 +16,7 @@ JUDGED = ["--check", '! grep typo "$ZKFS_FILE"', "--verify", '! grep harm "$ZKFS
 LOGGED = ["--", "sh", "-c", "cat >>reloads"]
 
 
+@pytest.mark.apache_old
 def test_check_install_verify_and_roll_back(bench, ctl, mount, zk):
     zk.create("/conf", b"one\n")
     mount.shows("conf")
@@ -145,6 +146,7 @@ def wait(ctl, mount, *more):
 
 
 @pytest.mark.parametrize("parallel", [1, 2])
+@pytest.mark.apache_old
 def test_rollout_stops_at_the_first_failure(ctl, mount, zk, parallel):
     mount.write("conf", b"good")
     assert "has no follower" in ctl.run("wait", mount / "conf", "--group", mount / "group").stderr

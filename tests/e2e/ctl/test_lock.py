@@ -21,6 +21,7 @@ def await_pid(ctl):
     return int(wait_for("the command runs", lambda: ctl.lines("pid"))[0])
 
 
+@pytest.mark.apache_old
 def test_lock_excludes_flock_and_kazoo_and_passes_status_and_fence(bench, ctl, mount, zk):
     path = mount / "jobs/a"
     first, second = (ctl.run("lock", path, "--", "sh", "-c", "echo $ZKFS_FENCE; exit 7") for _ in range(2))
@@ -84,6 +85,7 @@ def test_group_is_killed_with_both_processes_of_zkfsctl(ctl, mount):
     holder.kill9()
 
 
+@pytest.mark.apache_old
 def test_leader_campaigns_again_after_a_loss(bench, ctl, mount, zk):
     bench.expect_log(" WARN +lock lost")
     leader = ctl.start("lock", mount / "e", "--campaign", "--", "sh", "-c", "echo leads >>log; exec sleep 1000")
@@ -103,6 +105,7 @@ def test_command_can_read_the_terminal(bench, mount):
     assert terminal.end() == 0
 
 
+@pytest.mark.apache_old
 def test_barrier_can_be_reused_and_ignores_the_dead(bench, ctl, mount):
     path = mount / "b"
     dead = ctl.start("barrier", path, 2, "--name", "dead")

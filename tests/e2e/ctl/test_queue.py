@@ -12,6 +12,7 @@ from harness.waiting import wait_for
 ITEM_BYTES_MAX = 255 * 4096
 
 
+@pytest.mark.apache_old
 def test_items_arrive_whole_and_in_order(bench, ctl, mount):
     items = [b"%d\0\n" % number for number in range(10)] + [os.urandom(ITEM_BYTES_MAX)]
     for number, item in enumerate([*items, b"x" * (ITEM_BYTES_MAX + 1), b""]):
@@ -25,6 +26,7 @@ def test_items_arrive_whole_and_in_order(bench, ctl, mount):
     assert os.listdir(mount / "q") == ["being-copied"]
 
 
+@pytest.mark.apache_old
 def test_item_that_keeps_failing_is_set_aside(ctl, mount):
     name = ctl.run("enqueue", mount / "q", stdin="bad\n").stdout.strip()
     ctl.run("enqueue", mount / "q", stdin="good\n")
@@ -36,6 +38,7 @@ def test_item_that_keeps_failing_is_set_aside(ctl, mount):
     assert record.startswith(b"zkfsctl 1\n") and b"exited with status 1" in record
 
 
+@pytest.mark.apache_old
 def test_item_of_a_dead_consumer_returns(ctl, new_mount):
     here, there = new_mount("here"), new_mount("there")
     first = ctl.start("consume", here / "q", "--", "sh", "-c", "cat >>log; exec sleep 1000")

@@ -2,12 +2,15 @@
 """zkfsctl register."""
 import signal
 
+import pytest
+
 from kazoo.security import make_acl
 
 from harness.ctl import await_log, is_alive
 from harness.waiting import wait_for
 
 
+@pytest.mark.apache_old
 def test_listed_while_healthy_and_removed_before_the_signal(bench, ctl, mount, zk):
     server = f"trap 'ls {mount / 'web'} >at-term; exit 3' TERM; echo up >log; while :; do sleep 0.02; done"
     health = ["--health", "test -e healthy", "--interval", "20ms", "--drain", 0]
@@ -26,6 +29,7 @@ def test_listed_while_healthy_and_removed_before_the_signal(bench, ctl, mount, z
     assert bench.path("at-term").read_text() == ""
 
 
+@pytest.mark.apache_old
 def test_entry_returns_and_ends_with_the_process(ctl, mount, zk):
     instance = ctl.start("register", mount / "web", "v", "--", "sh", "-c", "echo $$ >pid; exec sleep 1000")
     await_log(instance, "listed v")

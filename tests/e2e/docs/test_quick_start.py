@@ -5,7 +5,7 @@ import pytest
 from kazoo.exceptions import NoNodeError
 
 from harness.apaches_shell import zkcli
-from harness.waiting import NO_FILE, wait_for
+from harness.waiting import NO_FILE, wait_for, wait_for_reply
 
 pytestmark = pytest.mark.apache_versions
 
@@ -70,6 +70,7 @@ def test_debians_c_client(bench, server):
     assert "/zkPro: rc = -101" in cli("get /zkPro")
 
 
+@pytest.mark.apache_old
 def test_the_same_steps_in_a_shell(bench, mount, zk):
     bench.sh("mkdir zk; echo -n MyData > zkPro", cwd=mount.path)
     assert zk.get("/zkPro")[0] == b"MyData"
@@ -82,6 +83,7 @@ def test_the_same_steps_in_a_shell(bench, mount, zk):
     assert set(zk.get_children("/")) == {"zookeeper"}
 
 
+@pytest.mark.apache_old
 def test_each_side_sees_what_the_other_does(mount, zk):
     zk.create("/zkPro", b"MyData")
     wait_for("the mount shows zkPro", lambda: mount.read("zkPro") == b"MyData", ignoring=NO_FILE)
@@ -91,3 +93,21 @@ def test_each_side_sees_what_the_other_does(mount, zk):
     assert zk.get("/zkPro")[0] == b"changed here"
     zk.delete("/zkPro")
     wait_for("zkPro is gone from the mount", lambda: not (mount / "zkPro").exists())
+
+
+@pytest.mark.apache_old
+@pytest.mark.own_server
+@pytest.mark.parametrize("server_kind", ["apache"])
+def test_events_services_and_locks_across_a_restart(bench, server, mount, zk):
+    bench.sh("mkdir web many; echo hello >greeting; for n in $(seq 120); do echo $n >many/f$n; done", cwd=mount.path)
+    watcher = mount.watch("greeting", "many", events=["close_write"])
+    with open(mount / "web/.zk/service/web1", "w"):
+        server.restart()
+        wait_for_reply(zk)
+        mount.sync()
+        for name in ("greeting", "many/f7"):
+            zk.set(f"/{name}", b"changed")
+            watcher.wait(name, "CLOSE_WRITE")
+        wait_for("the service is listed", lambda: zk.get_children("/web") == ["web1"])
+        assert bench.sh("flock greeting cat many/f7", cwd=mount.path) == "changed"
+    wait_for("the service and the lock's queue are gone", lambda: not zk.get_children("/web") and not zk.exists("/.zklock.greeting"))

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A standalone ZooKeeper server, Debian's Apache package or our zkserver: same face, same
 zoo.cfg."""
+import functools
 import os
 import re
 import socket
@@ -24,15 +25,14 @@ _JARS = ["zookeeper", "slf4j-simple", "servlet-api"]
 _JARS += [f"netty-{part}" for part in "buffer codec common handler resolver transport".split()]
 
 
-def _other_apache():
-    """APACHE=3.9 names a version that Debian has elsewhere, ZKFS_APACHE_CLASSPATH the jars of any."""
-    if version := os.environ.get("APACHE"):
-        return subprocess.check_output([REPO / "tests/apache-jars", version], text=True).strip()
-    return os.environ.get("ZKFS_APACHE_CLASSPATH", "")
+@functools.cache
+def apache_jars(version):
+    """The class path of another version than this machine's. A test that calls this needs the marker conda."""
+    return subprocess.check_output([REPO / "tests/apache-jars", version], text=True).strip()
 
 
 # Of another version of Apache's, with all that it needs; empty: this machine's is tested.
-OTHER_APACHE = _other_apache()
+OTHER_APACHE = apache_jars(os.environ["APACHE"]) if os.environ.get("APACHE") else os.environ.get("ZKFS_APACHE_CLASSPATH", "")
 APACHE_IS_39 = "zookeeper-3.9" in OTHER_APACHE
 APACHE_CLASSPATH = OTHER_APACHE or ":".join(f"/usr/share/java/{jar}.jar" for jar in _JARS)
 # Quick to start, small, and happy on two cores. 3.9 keeps the last 500 requests.
@@ -84,6 +84,7 @@ class Server:
         self.settings.update({k.replace("__", "."): v for k, v in settings.items()})
         self.config = self.folder / "zoo.cfg"
         self.program = ZKSERVER
+        self.classpath = APACHE_CLASSPATH
         self.environment = {}
         self.process = None
         self.connections = []
@@ -100,8 +101,9 @@ class Server:
     def command(self):
         if self.kind == "zkserver":
             return [*self.host.prefix, self.program, "start-foreground", self.config]
-        main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        return [*self.host.prefix, "java", *self.jvm, "-cp", APACHE_CLASSPATH, main, self.config]
+        prefix = "org.apache.flink.shaded.zookeeper3." if "flink-dist" in self.classpath else ""
+        main = f"{prefix}org.apache.zookeeper.server.quorum.QuorumPeerMain"
+        return [*self.host.prefix, "java", *self.jvm, "-cp", self.classpath, main, self.config]
 
     def start(self, wait=True):
         ours = self.kind == "zkserver"

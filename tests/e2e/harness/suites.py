@@ -9,6 +9,8 @@ MARKED_DIRECTORIES = ("interop", "upgrade", "tester")
 NEED_A_REASON = ("long", "no_sanitizer", "no_tsan")
 
 RELEASE_ONLY = {"interop", "upgrade", "long"}
+# Of Apache ZooKeeper. No package has 3.5, which harness/old_server.py imitates.
+OLD_VERSIONS = ("3.4", "3.6", "3.7")
 
 
 def is_own(marks: Set[str]) -> bool:
@@ -31,6 +33,7 @@ SUITES: Dict[str, Callable[[Set[str]], bool]] = {
     "apache-ci": lambda m: is_apache(m) and "apache_ci" in m and "no_sanitizer" not in m,
     "apache": is_apache,
     "apache-versions": lambda m: "apache_versions" in m and not m & RELEASE_ONLY,
+    **{f"apache-versions:{v}": lambda m: is_apache(m) and "apache_old" in m for v in OLD_VERSIONS},
     "tree-watch": lambda m: is_own(m) and "watches" in m,
     "old-kernel": lambda m: is_quick(m) and "old_kernel" in m,
     "interop": lambda m: "interop" in m,

@@ -215,6 +215,7 @@ def test_killed_daemon_takes_it_along_in_a_session_timeout(new_mount, zk, held):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.apache_old
 def test_lost_host_takes_it_along_and_the_descriptor_says_so(server, tap, new_mount, zk, held):
     mount = new_mount(hosts=tap.hosts)
     ephemeral = held(mount / ".zk/ephemeral/e")
@@ -454,6 +455,7 @@ def test_service_whose_name_stays_with_another_session(new_mount, zk):
 
 @pytest.mark.parametrize("maker", ["sequential", "ephemeral-sequential"])
 @pytest.mark.apache_ci
+@pytest.mark.apache_old
 def test_sequential_tells_its_name(bench, mount, zk, held, maker):
     zk.create("/q", None)
     mount.shows("q")
