@@ -5,6 +5,9 @@
 #include <string.h>
 #include <zookeeper/zookeeper.h>
 
+#define TOO_OLD(version)                                                                           \
+    "the server is too old for this command, which needs ZooKeeper " version " or later"
+
 /* The first that fits counts. */
 static const struct {
     int rc;
@@ -29,7 +32,14 @@ static const struct {
       "`listquota` shows the limit, of this znode or one above it; `setquota` changes it" },
     { ZRECONFIGDISABLED, NULL, "every server needs reconfigEnabled=true in its zoo.cfg" },
     { ZUNIMPLEMENTED, "create",
-      "a time to live (-t) needs extendedTypesEnabled=true in the zoo.cfg of every server" },
+      "a time to live (-t) needs extendedTypesEnabled=true in the zoo.cfg of every server; "
+      "-c and -t need ZooKeeper 3.5 or later" },
+    { ZNONODE, "config", "this command needs an ensemble of ZooKeeper 3.5 or later" },
+    { ZUNIMPLEMENTED, "reconfig", "this command needs an ensemble of ZooKeeper 3.5 or later" },
+    { ZUNIMPLEMENTED, "removewatches", TOO_OLD("3.5") },
+    { ZUNIMPLEMENTED, "addWatch", TOO_OLD("3.6") },
+    { ZUNIMPLEMENTED, "getAllChildrenNumber", TOO_OLD("3.6") },
+    { ZUNIMPLEMENTED, "whoami", TOO_OLD("3.7") },
     { ZUNIMPLEMENTED, NULL, "the server is too old for this command" },
     { ZMARSHALLINGERROR, NULL,
       "the data are too large: a request may have 1048575 bytes, or what jute.maxbuffer says in "

@@ -25,7 +25,7 @@ const struct command *command_find(const char *name);
 
 /* read_commands.c */
 command_fn command_get, command_get_acl, command_get_all_children_number, command_get_ephemerals,
-    command_ls, command_stat;
+    command_ls, command_ls2, command_stat;
 /* write_commands.c */
 command_fn command_create, command_delete, command_deleteall, command_set, command_set_acl;
 /* subtree_commands.c */

@@ -149,6 +149,17 @@ static void print_children(struct cli *cli, const char *path, struct answer *a, 
     }
 }
 
+static enum cli_status list_children(struct cli *cli, const char *path, bool watch, bool with_stat)
+{
+    struct answer *a = client_children(&cli->client, path, watch);
+    enum cli_status status = cli_wait(cli, a, path);
+    if (status == CLI_OK) {
+        print_children(cli, path, a, with_stat);
+        answer_free(a);
+    }
+    return status;
+}
+
 enum cli_status command_ls(struct cli *cli, const struct command_args *args)
 {
     const char *path = args->operand[0];
@@ -159,13 +170,14 @@ enum cli_status command_ls(struct cli *cli, const struct command_args *args)
     if (command_args_has(args, "R")) {
         return list_tree(cli, path, watch);
     }
-    struct answer *a = client_children(&cli->client, path, watch);
-    enum cli_status status = cli_wait(cli, a, path);
-    if (status == CLI_OK) {
-        print_children(cli, path, a, command_args_has(args, "s"));
-        answer_free(a);
-    }
-    return status;
+    return list_children(cli, path, watch, command_args_has(args, "s"));
+}
+
+enum cli_status command_ls2(struct cli *cli, const struct command_args *args)
+{
+    const char *path = args->operand[0];
+    return cli_check_path(path) ? list_children(cli, path, args->operand_count > 1, true)
+                                : CLI_MISUSED;
 }
 
 /* ---- ACL ------------------------------------------------------------------------------------- */
