@@ -30,6 +30,20 @@ static bool ends_with(struct slice path, const char *end)
     return slice_size(path) >= len && memcmp(path.data + path.len - len, end, len) == 0;
 }
 
+void verify_reading_adopt_config(struct verify_reading *r, const struct verify_reading *other)
+{
+    uint64_t config = hash_bytes("config", strlen("config"), SEED_NAME);
+    if (r->err == ZK_OK && other->err == ZK_OK && r->names + config == other->names) {
+        struct vec names = other->children;
+        names.raw.data = xmemdup(names.raw.data, names.raw.len);
+        free((void *)r->children.raw.data);
+        r->children = names;
+        r->names = other->names;
+        r->stat.num_children++;
+        r->stat.cversion--; /* a server reports twice the creates, less the children */
+    }
+}
+
 static bool is_made_by_each_server(struct slice path)
 {
     return slice_eq_str(path, "/zookeeper/config") || ends_with(path, "/zookeeper_stats");

@@ -36,6 +36,9 @@ bool verify_reading_take_data(struct verify_reading *r, struct slice path, struc
 bool verify_reading_take_acl(struct verify_reading *r, struct wire *body);
 bool verify_reading_take_children(struct verify_reading *r, struct wire *body);
 
+/* Both are of /zookeeper. If r lacks only the child "config" of the other, adds it. */
+void verify_reading_adopt_config(struct verify_reading *r, const struct verify_reading *other);
+
 bool verify_reading_equal(const struct verify_reading *a, const struct verify_reading *b);
 
 /* What this znode adds to the digest of each subtree that it is in; sums do not depend on the

@@ -179,9 +179,25 @@ static bool has_stood_still(const struct node *node, const struct side *side)
            verify_reading_equal(&side->before, &side->now);
 }
 
+/* ZooKeeper 3.4 has no /zookeeper/config. If one server lacks it, it is not counted on the other. */
+static void ignore_missing_config(struct node *node)
+{
+    struct verify_reading *a = &node->sides[0].now;
+    struct verify_reading *b = &node->sides[1].now;
+    if (strcmp(node->path, "/zookeeper") == 0) {
+        verify_reading_adopt_config(a, b);
+        verify_reading_adopt_config(b, a);
+    } else if (strcmp(node->path, "/zookeeper/config") == 0 &&
+               (a->err == ZK_NO_NODE || b->err == ZK_NO_NODE)) {
+        verify_reading_fini(a);
+        verify_reading_fini(b);
+    }
+}
+
 /* The node has been read on both for the first time, or a suspect again on one. */
 static void judge(struct node *node, const struct side *side)
 {
+    ignore_missing_config(node);
     if (verify_reading_equal(&node->sides[0].now, &node->sides[1].now)) {
         conclude(node, EQUAL);
         return;

@@ -22,6 +22,9 @@ enum { OUT_BYTES_MAX = 256 * 1024 * 1024 };
 /* Between two questions about those who are not there, of an operator or of them. */
 enum { ASK_TICKS = 30 };
 
+/* The first version of a vote that carries the configuration. */
+enum { VOTE_VERSION_3_5 = 2 };
+
 /* ---- events: what the other servers say ------------------------------------------------------ */
 
 static void on_vote(void *arg, int64_t sid, const uint8_t *body, size_t len)
@@ -29,6 +32,14 @@ static void on_vote(void *arg, int64_t sid, const uint8_t *body, size_t len)
     struct replication *r = arg;
     struct notification message;
     if (notification_decode(body, len, &message)) {
+        if (message.version < VOTE_VERSION_3_5 && quiet_may_tell(&r->outdated, clock_now_ms())) {
+            log_warn(module,
+                     "server.%" PRId64
+                     " runs ZooKeeper 3.4, which cannot share an ensemble with zkserver. A rolling "
+                     "replacement needs 3.5 or later; from 3.4, stop all members, keep a copy of "
+                     "their data, and replace them together",
+                     sid);
+        }
         split_brain_on_vote(&r->split_brain, &r->rt->peer->zab, sid, &message);
         struct zab_event ev = { .type = ZAB_ON_NOTIFICATION, .notification = { sid, &message } };
         runtime_step_zab(r->rt, &ev);

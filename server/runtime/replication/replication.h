@@ -36,6 +36,7 @@ struct replication {
     struct split_brain_watch split_brain;
     struct absence_watch absence;
     struct quiet unreadable; /* log rate limit: malformed votes */
+    struct quiet outdated;   /* log rate limit: votes of ZooKeeper 3.4 */
     struct quiet unrelated;  /* likewise: unrelated databases */
     struct replication_stats {
         int64_t looking_count;
