@@ -6,7 +6,8 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
-                                                    fleet sizing follow rollout secured tree ensembles outages; all without one
+                                                    fleet sizing follow rollout locks secured shells tree ensembles outages;
+                                                    all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
 The machine must be idle before and after each part, or that part is not saved."""
@@ -29,13 +30,15 @@ from idle import require_idle
 from large_value import bench_large_value
 from large_writes import bench_large_writes
 from loads import JVM, Redis, bench_servers
+from locks import bench_locks
 from metrics import bench_metrics
 from mounts import bench_mounts
 from outages import bench_outages
-from programs import exit_status, scratch_bench
+from programs import apache_version, exit_status, scratch_bench
 from report import write_report
 from rollout import bench_rollout
 from secured import bench_secured
+from shells import bench_shells
 from sizing import bench_sizing
 from trips import bench_trips
 from walks import bench_walks
@@ -86,7 +89,9 @@ PARTS = {
     "sizing": bench_sizing,
     "follow": bench_follow,
     "rollout": bench_rollout,
+    "locks": bench_locks,
     "secured": bench_secured,
+    "shells": bench_shells,
     "tree": bench_whole_tree,
     "ensembles": bench_ensembles,
     "outages": bench_outages,
@@ -102,12 +107,9 @@ def machine():
     commit = subprocess.run(
         ["git", "describe", "--always", "--dirty"], cwd=REPO, capture_output=True, text=True
     ).stdout.strip()
-    package = subprocess.run(
-        ["dpkg-query", "-Wf", "${source:Upstream-Version}", "libzookeeper-java"], capture_output=True, text=True
-    ).stdout
     java = subprocess.run(["java", "--version"], capture_output=True, text=True).stdout.split()[:2]
     return {
-        "apache": f"ZooKeeper {package} on {' '.join(java)}",
+        "apache": f"ZooKeeper {apache_version()} on {' '.join(java)}",
         "processors": f"{os.cpu_count()} x {model[0] if model else os.uname().machine}",
         "kernel": os.uname().release.partition("-")[0],
         "commit": commit,

@@ -5,7 +5,6 @@
 more than most changes do. So each round starts both builds anew, and takes each figure of one right behind that
 of the other, in an order that turns from round to round."""
 import argparse
-import math
 import statistics
 import subprocess
 import sys
@@ -30,6 +29,8 @@ from harness.servers import Server
 from loads import JVM, SHAPES, load
 from markdown_table import table
 from programs import create_children, exit_status, run, say, scratch_bench
+from rounds import figure, median_interval
+from shells import Tree, run_commands
 from sizing import cpu_seconds, memory_mb
 
 # A title, and a cost: less is better.
@@ -177,6 +178,14 @@ def large_list_figures(build: Build) -> Figures:
     yield from cost_figures(build, server, title, LISTED_FILES, lambda mount: run("fsload", "list", mount / "d", 1))
 
 
+def cli_figures(build: Build) -> Figures:
+    server = build.server()
+    for tree in Tree(0, 0), Tree(30, 1000), Tree(100, 10, rtt_ms=20):
+        for title, cost in run_commands(server, [build.folder / "zkcli"], tree, ["ls -R", "export"]):
+            yield f"{title}, elapsed, ms", cost.ms
+            yield f"{title}, CPU time, ms", cost.cpu_ms
+
+
 PARTS: dict[str, Callable[[Build], Figures]] = {
     "mounts": partial(mount_figures, "zkserver"),
     "lists": partial(list_figures, "zkserver"),
@@ -185,6 +194,7 @@ PARTS: dict[str, Callable[[Build], Figures]] = {
     "mounts-apache": partial(mount_figures, "apache"),
     "lists-apache": partial(list_figures, "apache"),
     "walks-apache": partial(walk_figures, "apache"),
+    "cli": cli_figures,
     "server": server_figures,
     "capacity": capacity_figures,
     "writes": large_write_figures,
@@ -220,29 +230,27 @@ def compare(figures: Callable[[Build], Figures], before: Path, rounds: int, comp
 
 def range_of_median(values: list[float]) -> str:
     """Between which of the values the true median lies, with CONFIDENCE at least; empty if they are too few."""
-    count, ordered = len(values), sorted(values)
-    outside = [2 * sum(math.comb(count, k) for k in range(rank + 1)) / 2**count for rank in range(count)]
-    ranks = [rank for rank, chance in enumerate(outside) if chance <= 1 - CONFIDENCE]
-    return f"{ordered[ranks[-1]]:.2f} to {ordered[-1 - ranks[-1]]:.2f}" if ranks else ""
+    interval = median_interval(values, CONFIDENCE)
+    return "{:.2f} to {:.2f}".format(*interval) if interval else ""
 
 
 def rows(pairs: Pairs) -> Iterator[list[str]]:
     for title, costs in pairs.items():
         medians = [statistics.median(column) for column in zip(*costs)]
         ratios = [now / was for was, now in costs]
-        shown = [f"{m:,.0f}" if m >= 100 else f"{m:.3g}" for m in medians]
-        yield [title, *shown, f"{statistics.median(ratios):.2f}", range_of_median(ratios)]
+        yield [title, *map(figure, medians), f"{statistics.median(ratios):.2f}", range_of_median(ratios)]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("before", type=Path, metavar="FOLDER", help="that has the other build's zkserver and zkfs")
+    parser.add_argument("before", type=Path, metavar="FOLDER", help="that has the other build's programs")
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; default: all")
     parser.add_argument("--rounds", type=int, default=9, help="default: %(default)s")
     options = parser.parse_intermixed_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"no such part: {', '.join(unknown)}")
-    if missing := [name for name in ("zkserver", "zkfs") if not (options.before / name).is_file()]:
+    needed = ["zkserver", "zkfs", *(["zkcli"] if "cli" in (options.parts or PARTS) else [])]
+    if missing := [name for name in needed if not (options.before / name).is_file()]:
         parser.error(f"there is no {missing[0]} in {options.before}")
     complaints: list[str] = []
     for part in options.parts or PARTS:

@@ -2,11 +2,11 @@
 """Many clients at once: how long until all who watch a node have heard of its change, and how many sessions
 begin and end in a second."""
 import socket
-import statistics
 import subprocess
 
 from loads import ROUNDS
 from programs import BIN, run, say
+from rounds import alternate
 
 WATCHERS = [1000, 5000]
 CHANGES = 10
@@ -25,18 +25,18 @@ def bare_fanout_us(watchers):
 
 
 def bench_crowds(servers):
-    """{"fanout_us": {watchers: {kind: us, "bare": us}}, "sessions_per_second": {kind: count}}"""
+    """{"fanout_us": {watchers: {kind: us, "bare": us}}, "sessions_per_second": {kind: count}}, each a list of rounds"""
     result = {"fanout_us": {}, "sessions_per_second": {}}
     for watchers in WATCHERS:
         say(f"{watchers} watchers")
-        result["fanout_us"][watchers] = {
-            kind: run("zkfanout", server.port, watchers, CHANGES)["p50_us"]
-            for kind, server in servers.items()
-        } | {"bare": bare_fanout_us(watchers)}
+        got = result["fanout_us"][watchers] = {kind: [] for kind in (*servers, "bare")}
+        for _, kind in alternate(got, ROUNDS):
+            if kind == "bare":
+                got[kind].append(bare_fanout_us(watchers))
+            else:
+                got[kind].append(run("zkfanout", servers[kind].port, watchers, CHANGES)["p50_us"])
     say("sessions that come and go")
-    got = {kind: [] for kind in servers}
-    for _ in range(ROUNDS):
-        for kind, server in servers.items():
-            got[kind].append(run("zkchurn", server.port, CLIENTS, SECONDS)["per_second"])
-    result["sessions_per_second"] = {k: statistics.median(rates) for k, rates in got.items()}
+    got = result["sessions_per_second"] = {kind: [] for kind in servers}
+    for _, kind in alternate(servers, ROUNDS):
+        got[kind].append(run("zkchurn", servers[kind].port, CLIENTS, SECONDS)["per_second"])
     return result

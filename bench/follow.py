@@ -6,7 +6,6 @@ import http.client
 import json
 import os
 import select
-import statistics
 import time
 from collections.abc import Callable
 from typing import Any
@@ -14,11 +13,12 @@ from typing import Any
 from harness.bench import Bench
 from harness.ctl import ZKFSCTL
 from harness.mounts import Mount
-from harness.ports import free_port
 from harness.servers import Server
 from harness.waiting import TIMEOUT, wait_for
 from markdown_table import table
 from programs import say
+from rivals import start_etcd, version
+from rounds import alternate, paired_ratio, spread
 
 HOSTS = 100
 ROUNDS = 30
@@ -50,23 +50,18 @@ class Reloads:
         return [(at - begin) * 1000 for at in times]
 
 
-def start_etcd(bench: Bench, reloads: Reloads) -> Callable[[bytes], object]:
+def start_etcd_watchers(bench: Bench, reloads: Reloads) -> Callable[[bytes], object]:
     """Returns what saves a value."""
-    port, peer = free_port(), f"http://127.0.0.1:{free_port()}"
-    url = f"http://127.0.0.1:{port}"
-    addresses = ["--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer]
-    cluster = ["--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"]
-    bench.spawn(["etcd", "--data-dir", bench.path("etcd"), *addresses, *cluster], "etcd")
-    connection = http.client.HTTPConnection("127.0.0.1", port)
+    _, address = start_etcd(bench)
+    connection = http.client.HTTPConnection(address)
 
     def save(value: bytes) -> bool:
         body = {"key": base64.b64encode(b"conf").decode(), "value": base64.b64encode(value).decode()}
         connection.request("POST", "/v3/kv/put", json.dumps(body))
         return b"revision" in connection.getresponse().read()
 
-    wait_for("etcd serves", lambda: bench.run(["etcdctl", "--endpoints", url, "put", "conf", "0"], check=False).returncode == 0)
     for _ in range(HOSTS):
-        bench.spawn(["etcdctl", "--endpoints", url, "watch", "conf", "--", *reloads.command], "etcdctl")
+        bench.spawn(["etcdctl", "--endpoints", address, "watch", "conf", "--", *reloads.command], "etcdctl")
     wait_for("all watch", lambda: save(b"0") and len(reloads.times(2)) == HOSTS)
     return save
 
@@ -83,13 +78,13 @@ def bench_follow(bench: Bench) -> dict[str, Any]:
             bench.spawn([ZKFSCTL, "follow", mount / "conf", "--debounce", "0", "--", *ours.command], "zkfsctl")
         assert len(ours.times()) == HOSTS
         sides = {
-            "zkfsctl": (ours, lambda value: mounts[0].write("conf", value)),
-            "etcdctl": (theirs, start_etcd(bench, theirs)),
+            "zkfsctl follow": (ours, lambda value: mounts[0].write("conf", value)),
+            f"etcdctl watch {version(bench, 'etcdctl')}": (theirs, start_etcd_watchers(bench, theirs)),
         }
         rounds: dict[str, list[list[float]]] = {name: [] for name in sides}
-        for number in range(ROUNDS):
-            for name, (reloads, save) in sides.items():
-                rounds[name].append(reloads.measure(save, b"value %d" % number))
+        for number, name in alternate(sides, ROUNDS):
+            reloads, save = sides[name]
+            rounds[name].append(reloads.measure(save, b"value %d" % number))
     finally:
         for process in reversed(bench.processes[first:]):
             process.terminate()
@@ -100,12 +95,13 @@ def bench_follow(bench: Bench) -> dict[str, Any]:
         os.close(theirs.fd)
     places = {"first": 0, "median": HOSTS // 2, "last": HOSTS - 1}
     return {
-        name: {key: statistics.median(times[at] for times in found) for key, at in places.items()}
+        name: {key: [times[at] for times in found] for key, at in places.items()}
         for name, found in rounds.items()
     }
 
 
 def describe_follow(results: dict[str, Any]) -> str:
-    rows = [[f"the {key} host", *(f"{results[name][key]:.1f}" for name in ("zkfsctl", "etcdctl"))] for key in results["zkfsctl"]]
-    text: str = table([f"ms from the save to the reload, {HOSTS} hosts", "zkfsctl follow", "etcdctl watch"], rows)
+    ours, theirs = results.values()
+    rows = [[f"the {key} host", spread(ours[key]), spread(theirs[key]), paired_ratio(ours[key], theirs[key])] for key in ours]
+    text: str = table([f"ms from the save to the reload, {HOSTS} hosts, {ROUNDS} rounds", *results, "ratio"], rows)
     return text

@@ -8,6 +8,7 @@ import subprocess
 from harness.ports import free_port
 from harness.waiting import NO_SERVER, wait_for
 from programs import run, say
+from rounds import alternate
 
 # title, connections, requests in flight on each
 SHAPES = [
@@ -80,17 +81,15 @@ def bench_servers(servers, ops=("get", "set"), shapes=SHAPES, title="{}", redis=
     for op in ops:
         for shape, connections, depth in shapes:
             say(f"{title.format(op)}, {shape}")
-            got = {kind: [] for kind in servers}
-            for _ in range(ROUNDS):
-                for kind, server in servers.items():
-                    got[kind].append(load(server, op, connections, depth))
-                if redis and op in ("get", "set"):
-                    got.setdefault("redis", []).append(redis.load(op, connections, depth))
+            got = {kind: [] for kind in servers} | ({"redis": []} if redis and op in ("get", "set") else {})
+            for _, kind in alternate(got, ROUNDS):
+                shaped = op, connections, depth
+                got[kind].append(redis.load(*shaped) if kind == "redis" else load(servers[kind], *shaped))
             row = {"what": title.format(op), "shape": shape}
             for kind, runs in got.items():
                 row[kind] = {
                     figure: statistics.median([r[figure] for r in runs])
                     for figure in ("per_second", "p50_us", "p99_us")
-                }
+                } | {"rates": [r["per_second"] for r in runs]}
             rows.append(row)
     return rows

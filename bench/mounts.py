@@ -12,6 +12,7 @@ from harness.mounts import Mount
 from harness.waiting import wait_for
 from loads import warm_up
 from programs import BIN, create_children, run, say
+from rounds import alternate
 
 ROUNDS = 3
 # title, operation of fsload, what it is done to, times; operation of the clients that is the same
@@ -74,12 +75,11 @@ def bench_calls(roots, servers):
     for title, op, name, count, raw in CASES:
         say(title)
         got = {}
-        for _ in range(ROUNDS if op in ("stat", "read", "absent", "write") else 1):
-            for column, root in roots.items():
-                got.setdefault(column, []).append(run("fsload", op, root / name, count))
-            for kind, server in servers.items() if raw else ():
-                for client, program in CLIENTS.items():
-                    got.setdefault(f"{client} {kind}", []).append(run(program, server.port, *raw, count))
+        commands = {column: ("fsload", op, root / name) for column, root in roots.items()}
+        for kind, server in servers.items() if raw else ():
+            commands |= {f"{client} {kind}": (program, server.port, *raw) for client, program in CLIENTS.items()}
+        for _, column in alternate(commands, ROUNDS if op in ("stat", "read", "absent", "write") else 1):
+            got.setdefault(column, []).append(run(*commands[column], count))
         rows[title] = {
             column: [statistics.median(g[f] for g in runs) for f in ("p50_us", "p99_us")]
             for column, runs in got.items()

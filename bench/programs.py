@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the parts of `make bench` share: our load generators, a large directory, and a word on what goes on."""
 import json
+import resource
 import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from harness import rawzk as z
 from harness.bench import REPO, Bench
@@ -42,6 +44,29 @@ def run(program: str, *arguments: object) -> dict[str, Any]:
     done = subprocess.run(argv, check=True, capture_output=True, text=True)
     printed: dict[str, Any] = json.loads(done.stdout)
     return printed
+
+
+class Timed(NamedTuple):
+    ms: float
+    cpu_ms: float
+    output: str
+
+
+def timed(*argv: object) -> Timed:
+    """Runs a command, which must succeed. No other thread may reap a process meanwhile."""
+    with tempfile.TemporaryFile("w+") as file:
+        before, begin = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
+        status = subprocess.call([str(word) for word in argv], stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+        seconds, after = time.monotonic() - begin, resource.getrusage(resource.RUSAGE_CHILDREN)
+        file.seek(0)
+        output = file.read()
+    assert status == 0, f"{argv}: {output[-2000:]}"
+    return Timed(seconds * 1000, (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) * 1000, output)
+
+
+def apache_version() -> str:
+    argv = ["dpkg-query", "-Wf", "${source:Upstream-Version}", "libzookeeper-java"]
+    return subprocess.run(argv, capture_output=True, text=True).stdout
 
 
 def say(text: str) -> None:

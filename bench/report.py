@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `make bench` has measured, as tables of Markdown and plots."""
-import statistics
-
 import matplotlib
 
 from follow import describe_follow
 from large_value import describe_large_value
 from large_writes import describe_large_writes
+from locks import describe_locks
 from markdown_table import table
 from outages import describe_outages
 from rollout import describe_rollout
+from rounds import paired_ratio, spread
+from secured import describe_secured
+from shells import describe_shells
 from whole_tree import describe_whole_tree
 
 matplotlib.use("svg")
@@ -66,12 +68,15 @@ def plot_rates(rows, path):
 def rates_table(rows):
     kinds = [kind for kind in COLOURS if any(kind in row for row in rows)]
 
+    def rates(figures):
+        return figures.get("rates", figures["per_second"])
+
     def line(row):
         figures = [row.get(kind) for kind in kinds]
         return [
             f"{row['what']}, {row['shape']}",
-            *(f"{f['per_second']:,.0f}" if f else "" for f in figures),
-            ratio(row["zkserver"]["per_second"], row["apache"]["per_second"]),
+            *(spread(rates(f)) if f else "" for f in figures),
+            paired_ratio(rates(row["zkserver"]), rates(row["apache"])),
             *(f"{f['p50_us']:.0f} / {f['p99_us']:.0f}" if f else "" for f in figures),
         ]
 
@@ -92,18 +97,14 @@ def two_servers_table(title, rows):
 
 
 def crowds_text(crowds):
-    rows = [
-        (
-            f"{count} watchers notified, ms; {us['bare'] / 1000:.1f} by a server that only sends",
-            us["zkserver"] / 1000,
-            us["apache"] / 1000,
-            "{:.1f}",
-        )
-        for count, us in crowds["fanout_us"].items()
+    rows = {f"{count} watchers notified, us": us for count, us in crowds["fanout_us"].items()}
+    rows["sessions a second"] = crowds["sessions_per_second"]
+    lines = [
+        [title, *(spread(row[kind]) if kind in row else "" for kind in ("zkserver", "apache", "bare"))]
+        + [paired_ratio(row["zkserver"], row["apache"])]
+        for title, row in rows.items()
     ]
-    rates = crowds["sessions_per_second"]
-    rows.append(("sessions a second", rates["zkserver"], rates["apache"], "{:,.0f}"))
-    return two_servers_table("many clients", rows)
+    return table(["many clients", "zkserver", "Apache", "a server that only sends", "zkserver : Apache"], lines)
 
 
 def capacity_text(capacity):
@@ -236,29 +237,17 @@ def sizing_text(sizes):
     return table(head, rows) + "\nA burst creates a tenth as many znodes as the tree has. Memory is the daemon's.\n"
 
 
-def secured_text(rows):
-    columns = list(next(iter(rows.values())))
-    lines = [
-        [title, *(f"{row[c]:,.0f}" for c in columns), *(ratio(row[c], row["plain"]) for c in columns[1:])]
-        for title, row in rows.items()
-    ]
-    return table(["median", *columns, *(f"{c} : plain" for c in columns[1:])], lines)
-
-
 def ensembles_text(result):
-    def shown(times):
-        return f"{statistics.median(times):.0f} / {max(times):.0f}"
-
     failover, large = result["failover_ms"], result["large"]
     rows = [
-        ["zkserver", shown(failover["zkserver"])],
-        ["Apache", shown(failover["apache"])],
-        [f"zkserver, {large['znodes']:,} znodes", shown(large["failover_ms"])],
+        ["zkserver", spread(failover["zkserver"])],
+        ["Apache", spread(failover["apache"])],
+        [f"zkserver, {large['znodes']:,} znodes", spread(large["failover_ms"])],
     ]
     return "\n".join(
         [
             rates_table(result["rows"]),
-            table(["kill -9 of the leader to the next write", "median / worst, ms"], rows),
+            table(["kill -9 of the leader to the next write", "ms"], rows),
             f"A follower with {large['znodes']:,} znodes serves again {large['restart_ms']:.0f} ms after kill -9.\n",
         ]
     )
@@ -280,7 +269,9 @@ SECTIONS = [
     ("sizing", "Large mounts", sizing_text),
     ("follow", "From a save to the reload", describe_follow),
     ("rollout", "What a rollout costs", describe_rollout),
-    ("secured", "What TLS and SASL cost a client", secured_text),
+    ("locks", "Locks", describe_locks),
+    ("secured", "What TLS and SASL cost a client", describe_secured),
+    ("shells", "zkcli and zkCli.sh", describe_shells),
     ("tree", "Export, import and verify", describe_whole_tree),
 ]
 
@@ -293,6 +284,9 @@ def write_report(results, folder):
         " generators run on the same machine. Every write is on disk before it is answered, Redis' too."
         f" Apache's server is {about.get('apache', 'that of Debian')}."
         " docs/capacity.md explains the figures.\n",
+        "A figure with a range is the median, the lowest and the highest of its rounds. A ratio with a range is the median of the"
+        " rounds' ratios, with its 99 % confidence interval or, below eight rounds, the lowest and the highest. A time or rate"
+        " without a range is from few rounds or one: treat a difference below a factor of 1.5 as noise, and more for a p99.\n",
     ]
     plots = {"server": results.get("server"), "ensembles": results.get("ensembles", {}).get("rows")}
     for part, title, describe in SECTIONS:

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """What TLS and logins by SASL cost a mount and the shell, on one server that takes all of them."""
-import statistics
 import subprocess
 import time
 from typing import Any
@@ -11,15 +10,16 @@ from harness.mounts import Mount
 from harness.ports import free_port
 from harness.sasl import DIGEST, PROVIDER, section
 from harness.servers import Server
+from markdown_table import table
 from programs import create_children, run, say
+from rounds import alternate, paired_ratio, spread
 
-ROUNDS = 3
-SESSIONS = 30
-# title, operation of fsload, what it is done to in each round, times
+ROUNDS = 16
+# title, operation of fsload, what it is done to, times
 CASES = [
-    ("cat, cold, us", "each", "cold{}", 1000),
-    ("save: open, write, close, us", "write", "hot", 500),
-    ("list of 10,000, cold, us", "list", "list{}", 1),
+    ("cat, cold, us", "each", "cold", 1000),
+    ("save: open, write, close, us", "write", "hot", 200),
+    ("list of 10,000, cold, us", "list", "list", 1),
 ]
 
 
@@ -62,38 +62,34 @@ def time_shell(hosts: str, options: list[str]) -> float:
     return (time.monotonic() - begin) * 1e6
 
 
-def bench_secured(bench: Bench) -> dict[str, dict[str, float]]:
-    """{title: {column: median}}"""
+def bench_secured(bench: Bench) -> dict[str, Any]:
+    """{title: {column: figure of each round}}. Each round has new mounts, one at a time."""
     authority = Authority(bench.path("authority"))
     server = start_server(bench, authority)
     server.client().create("/hot", b"v" * 100)
-    for number in range(ROUNDS):
-        create_children(server, f"/cold{number}", 1000)
-        create_children(server, f"/list{number}", 10_000)
+    create_children(server, "/cold", 1000)
+    create_children(server, "/list", 10_000)
     ways = ways_in(bench, server, authority)
-    mounts = {
-        column: Mount(bench, hosts, f"mnt-{column.replace(' ', '-')}", options=options).start()
-        for column, (hosts, options) in ways.items()
-    }
-    rows = {}
-    for title, op, name, count in CASES:
-        say(title)
-        got: dict[str, list[float]] = {column: [] for column in ways}
-        for number in range(ROUNDS):
-            for column, mount in mounts.items():
-                path = mount / name.format(number)
-                got[column].append(run("fsload", op, path, count)["p50_us"])
-        rows[title] = {column: statistics.median(times) for column, times in got.items()}
-    for mount in mounts.values():
+    rows: dict[str, Any] = {}
+    say("mounts and shells with TLS and SASL")
+    for _, column in alternate(ways, ROUNDS):
+        hosts, options = ways[column]
+        mount = Mount(bench, hosts, options=options).start()
+        figures = {"zkcli get, from start to end, us": time_shell(hosts, options)}
+        figures |= {title: run("fsload", op, mount / name, count)["p50_us"] for title, op, name, count in CASES}
         mount.unmount()
-    say("sessions of the shell")
-    sessions: dict[str, list[float]] = {column: [] for column in ways}
-    for _ in range(SESSIONS):
-        for column, way in ways.items():
-            sessions[column].append(time_shell(*way))
-    rows["zkcli get, from start to end, us"] = {
-        column: statistics.median(times) for column, times in sessions.items()
-    }
+        for title, us in figures.items():
+            rows.setdefault(title, {}).setdefault(column, []).append(us)
     server.close_clients()
     server.stop()
     return rows
+
+
+def describe_secured(rows: dict[str, Any]) -> str:
+    _, *columns = next(iter(rows.values()))
+    lines = [
+        [title, spread(row["plain"]), *(paired_ratio(row[column], row["plain"]) for column in columns)]
+        for title, row in rows.items()
+    ]
+    text: str = table([f"{ROUNDS} rounds", "plain", *(f"{column} : plain" for column in columns)], lines)
+    return text

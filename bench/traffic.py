@@ -27,4 +27,5 @@ class Connections:
 
 
 def watches(server: Server) -> int:
+    """Without child watches."""
     return int(server.four_letter("wchs").rpartition("Total watches:")[2])

@@ -10,7 +10,7 @@ from harness import rawzk as z
 from harness.bench import Bench
 from harness.mounts import Mount
 from harness.servers import Server, mntr
-from traffic import Connections, watches
+from traffic import Connections
 
 COMMANDS = {
     "find": "find . > /dev/null",
@@ -55,7 +55,7 @@ def walk(server: Server, mount: Mount, folder: str, command: str) -> dict[str, A
         "requests": sum(asked.values()),
         "kinds": asked,
         "kilobytes": (connections.total() - passed) // 1000,
-        "watches": watches(server),
+        "watches": int(mntr(server)["zk_watch_count"]),
         "ms": round(seconds * 1000),
     }
 
