@@ -52,6 +52,27 @@ static bool mountinfo_split(char *line, char **mountpoint, char **type)
     return *type != NULL;
 }
 
+struct table_entry {
+    long id;
+    long parent_id;
+    char *type; /* owned */
+};
+
+/* Of the mounts on one path, the last on which no other is mounted. A propagated mount can be later than the one that covers it. */
+static const struct table_entry *find_topmost(const struct table_entry *entries, size_t count)
+{
+    for (size_t i = count; i-- > 0;) {
+        bool is_covered = false;
+        for (size_t j = 0; j < i; j++) {
+            is_covered = is_covered || entries[j].parent_id == entries[i].id;
+        }
+        if (!is_covered) {
+            return &entries[i];
+        }
+    }
+    return NULL;
+}
+
 /* The type of the topmost mount on an absolute path, for the caller to free. NULL: none is seen. Unless only_type is NULL,
  * mounts of other types are ignored. */
 static char *mounted_type(const char *path, const char *mountinfo, const char *only_type)
@@ -62,19 +83,28 @@ static char *mounted_type(const char *path, const char *mountinfo, const char *o
     }
     char *line = NULL;
     size_t cap = 0;
-    char *found = NULL;
+    struct table_entry *entries = NULL;
+    size_t count = 0;
     while (getline(&line, &cap, file) >= 0) {
+        char *rest;
+        long id = strtol(line, &rest, 10);
+        long parent_id = strtol(rest, NULL, 10);
         char *mountpoint;
         char *type;
         if (mountinfo_split(line, &mountpoint, &type)) {
             unescape_octal(mountpoint);
-            /* Later lines are mounted over earlier ones. */
             if (strcmp(mountpoint, path) == 0 && (!only_type || strcmp(type, only_type) == 0)) {
-                free(found);
-                found = xstrdup(type);
+                entries = xrealloc(entries, (count + 1) * sizeof(*entries));
+                entries[count++] = (struct table_entry){ id, parent_id, xstrdup(type) };
             }
         }
     }
+    const struct table_entry *topmost = find_topmost(entries, count);
+    char *found = topmost != NULL ? xstrdup(topmost->type) : NULL;
+    for (size_t i = 0; i < count; i++) {
+        free(entries[i].type);
+    }
+    free(entries);
     free(line);
     fclose(file);
     return found;

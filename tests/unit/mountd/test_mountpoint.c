@@ -37,10 +37,13 @@ static void test_the_topmost_mount_counts(void **state)
                             "33 22 0:33 / /auto rw - autofs systemd-1 rw\n"
                             "34 33 0:34 / /auto rw - fuse.zkfs h:2181 rw\n"
                             "35 22 0:35 / /with\\040blank rw - fuse.zkfs h:2181 rw\n"
+                            "37 38 0:37 / /beneath rw - fuse.zkfs h:2181 rw\n"
+                            "38 22 0:38 / /beneath ro - tmpfs none ro\n"
                             "broken line\n"
                             "36 22 0:36 / /other rw - fuse.sshfs h: rw\n");
     assert_true(mountpoint_is_zkfs("/zk", table));
     assert_true(mountpoint_is_zkfs("/auto", table));
+    assert_true(mountpoint_is_zkfs("/beneath", table));
     assert_true(mountpoint_is_zkfs("/with blank", table));
     assert_false(mountpoint_is_zkfs("/over", table));
     assert_false(mountpoint_is_zkfs("/other", table));
