@@ -200,6 +200,7 @@ def test_lock_of_another_process_does_not_end_a_pass(bench, mount, zk):
 def test_page_cache_is_the_default_only_where_needed_and_safe(bench, server, zk, where):
     zk.create("/f", b"value")
     with contextlib.closing(mount_in(where, bench, server.hosts, "mnt").start()) as mount, open(mount / "f", "rb") as file:
+        wait_for("the read mode is logged", lambda: "read mode" in mount.process.log())
         sees_callers = "cannot inspect all callers" not in mount.process.log()
         assert where == "host" or not sees_callers
         assert ("using page_cache" in mount.process.log()) == (IS_OLD_KERNEL and sees_callers)
