@@ -310,7 +310,7 @@ static enum follow_event back_off(struct follower *f)
 
 /* ---- the loop ---------------------------------------------------------------------------------------------------------- */
 
-/* The only error of apply.c, but for a stop signal, is that another follower has the target. */
+/* With --once, the only error of apply.c, but for a stop signal, is that another follower has the target. */
 static enum follow_event note_claim(struct follower *f, enum follow_event event)
 {
     if (event == FOLLOW_ON_ERROR) {
@@ -338,9 +338,9 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
         return read_source(f, detail);
     case FOLLOW_PREPARE:
         group_release_turn(&f->group);
-        return note_claim(f, apply_prepare(&f->apply, &f->source, detail));
+        return note_claim(f, apply_prepare(&f->apply, &f->source, &f->monitor, detail));
     case FOLLOW_PREPARE_IN_TURN:
-        return note_claim(f, apply_prepare(&f->apply, &f->source, detail));
+        return note_claim(f, apply_prepare(&f->apply, &f->source, &f->monitor, detail));
     case FOLLOW_TAKE_TURN:
         return take_turn(f);
     case FOLLOW_CONFIRM:

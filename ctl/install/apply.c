@@ -22,12 +22,13 @@
 enum {
     CLAIM_RETRY_MS = 50,
     PRESTART_WAIT_MS = 5000,
-    SERVICE_START_MS = 10000, /* until a provisional install with a fallback is reloaded */
+    SERVICE_START_MS = 10000, /* until an unverified provisional install is reported as failed */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o)
 {
     *a = (struct apply){ .o = o, .target.claim = -1, .reloading = -1, .rejection = -1 };
+    a->started_ms = clock_boot_ms();
     if (o->to) {
         target_init(&a->target, o->to, &o->access, o->command != NULL);
     }
@@ -41,7 +42,7 @@ static void discard_value(struct apply *a)
     free(a->temporary);
     a->temporary = NULL;
     a->value = NULL;
-    a->is_reinstall = false;
+    a->only_verifies = false;
     notice_withdraw(&a->reloading);
     content_free(&a->rendered);
 }
@@ -144,7 +145,7 @@ static bool is_provisional(const struct ctl_options *o)
 
 static void confirm(struct apply *a)
 {
-    target_confirm(&a->target, apply_is_prestart(a->o));
+    target_confirm(&a->target);
     if (!is_provisional(a->o)) {
         target_unmark_provisional(&a->target);
     }
@@ -297,31 +298,52 @@ static void begin_reload(struct apply *a)
     }
 }
 
-/* The service has got the file at its start, and needs no reload. But the service may still be starting. */
-static bool await_verification(struct apply *a)
+/* Verifies a provisional install, and confirms it on success. The service got the file at its start, and may still be starting. A
+ * reload could kill the service then, so neither a reload nor a rollback follows a failure. */
+static bool verify_provisional(struct apply *a, struct buf *cause)
 {
-    struct buf failure = BUF_EMPTY;
-    int64_t limit_ms = target_has_fallback(&a->target) ? SERVICE_START_MS : CTL_NEVER;
-    int64_t deadline_ms = signals_after(signals_earlier(limit_ms, a->o->timeout_ms));
-    bool is_verified = false;
-    target_clear_directory(&a->target);
-    begin_reload(a);
-    for (int64_t pause_ms = a->o->settle_ms; signals_sleep(signals_after(pause_ms));
-         pause_ms = CTL_RETRY_MS) {
-        buf_reset(&failure);
-        is_verified = run(a, "verify", a->o->verify, a->value, NULL, &failure);
-        if (is_verified) {
-            break;
-        }
-        if (clock_boot_ms() >= deadline_ms) {
-            say("--once has installed %s, but %.*s", a->target.path, (int)buf_readable(&failure),
-                (const char *)buf_head(&failure));
-            break;
+    if (a->o->verify && !run(a, "verify", a->o->verify, a->value, NULL, cause)) {
+        buf_append_str(cause,
+                       "\nthe file of --once stays, since the service may still be starting");
+        a->service = APPLY_SERVICE_STARTING;
+        return false;
+    }
+    if (a->target.claim >= 0) {
+        confirm(a);
+    }
+    a->service = APPLY_SERVICE_UP;
+    return true;
+}
+
+/* False: a stop signal or a change has ended the pause. A newer version must not wait for the verification of this one. */
+static bool pause_until(const struct apply *a, struct monitor *m, int64_t end_ms)
+{
+    while (clock_boot_ms() < end_ms && !signals_stop()) {
+        if (monitor_wait(m, -1, end_ms) && !a->o->once) {
+            return false;
         }
     }
-    buf_fini(&failure);
-    a->service = is_verified ? APPLY_SERVICE_UP : APPLY_SERVICE_STARTING;
-    return is_verified;
+    return !signals_stop();
+}
+
+/* FOLLOW_ON_OK leaves the last attempt to apply_install, so that the group's turn records the failure. */
+static enum follow_event await_verification(struct apply *a, struct monitor *m)
+{
+    int64_t deadline_ms = a->started_ms + signals_earlier(SERVICE_START_MS, a->o->timeout_ms);
+    int64_t next_ms = a->o->verify ? a->started_ms + a->o->settle_ms : 0;
+    do {
+        if (!pause_until(a, m, next_ms)) {
+            return FOLLOW_ON_ERROR;
+        }
+        struct buf ignored = BUF_EMPTY;
+        bool is_verified = verify_provisional(a, &ignored);
+        buf_fini(&ignored);
+        if (is_verified) {
+            return FOLLOW_ON_SAME;
+        }
+        next_ms = signals_after(CTL_RETRY_MS);
+    } while (clock_boot_ms() < deadline_ms);
+    return FOLLOW_ON_OK;
 }
 
 bool apply_probe_service(struct apply *a)
@@ -336,24 +358,23 @@ bool apply_probe_service(struct apply *a)
     return a->service == APPLY_SERVICE_LATE;
 }
 
-/* A provisional install that fails its verification is repeated as an ordinary one. */
-static enum follow_event finish_provisional(struct apply *a, struct buf *cause)
+static enum follow_event finish_provisional(struct apply *a, struct monitor *m)
 {
     int err = claim(a);
     if (err == -CTL_ELOCKED || err == -EINTR) {
         return FOLLOW_ON_ERROR;
     }
-    if (a->o->verify && !await_verification(a)) {
-        a->loaded = 0;
-        return signals_stop() ? FOLLOW_ON_ERROR : stage(a, cause);
+    a->only_verifies = true;
+    if (a->o->verify) {
+        target_clear_directory(&a->target);
+        begin_reload(a);
     }
-    if (!err) {
-        confirm(a);
-    }
-    return FOLLOW_ON_SAME;
+    /* A late service takes a turn again, which ends the hold of its earlier failure. */
+    return a->service == APPLY_SERVICE_LATE ? FOLLOW_ON_OK : await_verification(a, m);
 }
 
-enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause)
+enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
+                                struct buf *cause)
 {
     const struct ctl_options *o = a->o;
     discard_value(a);
@@ -365,11 +386,10 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
     if (event != FOLLOW_ON_OK) {
         return event;
     }
-    a->is_reinstall = o->to && !is_provisional(o) && target_is_provisional(&a->target) &&
-                      target_has(&a->target, a->value, &a->installed);
     if (a->loaded == content_hash(a->value) &&
         (!o->to || target_has(&a->target, a->value, &a->installed))) {
-        return a->is_reinstall ? finish_provisional(a, cause) : FOLLOW_ON_SAME;
+        bool is_unverified = o->to && !is_provisional(o) && target_is_provisional(&a->target);
+        return is_unverified ? finish_provisional(a, m) : FOLLOW_ON_SAME;
     }
     if (o->to) {
         return stage(a, cause);
@@ -487,11 +507,14 @@ static void roll_back(struct apply *a, struct buf *result)
 
 enum follow_event apply_install(struct apply *a, struct buf *cause)
 {
+    if (a->only_verifies) {
+        return verify_provisional(a, cause) ? FOLLOW_ON_OK : FOLLOW_ON_REJECTED;
+    }
     if (a->o->to) {
         if (is_provisional(a->o)) {
             target_mark_provisional(&a->target, a->o->group != NULL);
         }
-        int err = target_install(&a->target, a->is_reinstall);
+        int err = target_install(&a->target);
         if (err) {
             buf_printf(cause, "cannot write %s: %s", a->target.path, say_reason(err));
             return FOLLOW_ON_UNWRITABLE;
@@ -518,13 +541,6 @@ void apply_note_rejection(struct apply *a, const struct content *source)
     a->rejection =
         source && a->o->to && !a->o->once ? notice_post(a->target.path, content_hash(source)) : -1;
     notice_withdraw(&last);
-    if (source && a->is_reinstall && target_has_fallback(&a->target)) {
-        struct buf result = BUF_EMPTY;
-        roll_back(a, &result);
-        char *text = buf_take_str(&result);
-        say("--once has installed a rejected version of %s; %s", a->target.path, text);
-        free(text);
-    }
 }
 
 enum follow_event apply_recover(struct apply *a)

@@ -32,8 +32,9 @@ struct apply {
     uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
     char *temporary;             /* without --to: the directory that has the copy of a directory */
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
+    int64_t started_ms;          /* of the follower, and presumably of its service */
     int64_t settled_ms;          /* for apply_settle */
-    bool is_reinstall;           /* the value is installed already, provisionally (target.h) */
+    bool only_verifies;          /* the value is installed already, provisionally (target.h) */
     bool has_yielded;            /* --once has left the target to a running follower */
     int reloading, rejection;    /* descriptors of notice.h; negative: none */
     enum apply_service service;
@@ -45,8 +46,10 @@ void apply_fini(struct apply *a);
 /* FOLLOW_RECOVER. This and apply_prepare wait while another follower changes the target. They yield FOLLOW_ON_ERROR at a stop
  * signal, and with --once when its short wait is over. */
 enum follow_event apply_recover(struct apply *a);
-/* FOLLOW_PREPARE. Narrows the permissions in source, which must stay unchanged until apply_install has returned. */
-enum follow_event apply_prepare(struct apply *a, struct content *source, struct buf *cause);
+/* FOLLOW_PREPARE. Narrows the permissions in source, which must stay unchanged until apply_install has returned. A change
+ * that m reports ends the wait for a starting service with FOLLOW_ON_ERROR. */
+enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
+                                struct buf *cause);
 /* FOLLOW_INSTALL. A stop signal does not interrupt the install: an unfinished turn would halt the group. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
 /* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether the service is up. */
@@ -55,7 +58,7 @@ bool apply_probe_service(struct apply *a);
 void apply_settle(struct apply *a);
 /* FOLLOW_INSPECT. Watches the compared files. A file that was added to a directory is no change. */
 enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause);
-/* Tells --once which version (NULL: none) this follower has rejected, and undoes a provisional install of that version. */
+/* Tells --once which version (NULL: none) this follower has rejected. */
 void apply_note_rejection(struct apply *a, const struct content *source);
 /* Removes the candidate and the working files. */
 void apply_discard(struct apply *a);

@@ -17,15 +17,14 @@
 
 static const char of_root[] = "/var/lib/zkfsctl";
 
-bool state_dir_is_temporary(void)
+static bool is_in_var_tmp(void)
 {
     return geteuid() != 0;
 }
 
 static char *name_state_dir(void)
 {
-    return state_dir_is_temporary() ? xasprintf("/var/tmp/zkfsctl-%u", geteuid())
-                                    : xstrdup(of_root);
+    return is_in_var_tmp() ? xasprintf("/var/tmp/zkfsctl-%u", geteuid()) : xstrdup(of_root);
 }
 
 static int check_private(const char *dir)
@@ -92,7 +91,7 @@ void state_dir_move_out(const char *work)
 
 void state_dir_prune(void)
 {
-    if (!state_dir_is_temporary()) { /* in /var/tmp, another user could then take the name */
+    if (!is_in_var_tmp()) { /* in /var/tmp, another user could then take the name */
         rmdir(of_root);
     }
 }

@@ -15,7 +15,5 @@ char *state_dir_move_in(const char *work);
 void state_dir_move_out(const char *work);
 /* Removes root's state directory if it is empty. */
 void state_dir_prune(void);
-/* Whether the system may delete files there by their age, which would leave a part of a directory's copy. */
-bool state_dir_is_temporary(void);
 
 #endif

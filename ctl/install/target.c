@@ -321,22 +321,6 @@ void target_clear_directory(struct target *t)
     }
 }
 
-bool target_has_fallback(const struct target *t)
-{
-    return t->claim >= 0 && exists(t->previous) && !exists(t->unverified);
-}
-
-/* No follower may ever come to remove a fallback, so the fallback must not stay beside the target. */
-static void store_fallback(struct target *t)
-{
-    if (!letter_of(t->previous) || !state_dir_is_temporary()) {
-        move_work_away(t);
-    }
-    if (is_work_beside(t)) {
-        unlink(t->previous);
-    }
-}
-
 void target_release(struct target *t)
 {
     if (t->claim < 0) {
@@ -346,9 +330,6 @@ void target_release(struct target *t)
     unlink(t->candidate);
     discard(t, t->candidate_copy);
     discard(t, t->source);
-    if (target_has_fallback(t)) {
-        store_fallback(t);
-    }
     discard_unused_copies(t, true);
     remove_leftovers(t);
     remove_work(t);
@@ -378,7 +359,7 @@ bool target_recover(struct target *t)
     adopt(t, "old", t->previous);
     adopt(t, "new", NULL);
     adopt(t, "source", NULL);
-    return exists(t->previous) && !target_has_fallback(t);
+    return exists(t->previous);
 }
 
 /* ---- the candidate ----------------------------------------------------------------------------------------------------- */
@@ -541,12 +522,9 @@ static int replace(struct target *t)
     return err == -EXDEV || err == -EBUSY ? -CTL_EMOUNTPOINT : err;
 }
 
-int target_install(struct target *t, bool keeps_fallback)
+int target_install(struct target *t)
 {
     zk_assert(t->staged);
-    if (!keeps_fallback && target_has_fallback(t)) {
-        unlink(t->previous);
-    }
     discard_unused_copies(t, false);
     bool was_verified = !exists(t->unverified);
     int err = create_marker(t->unverified);
@@ -578,12 +556,10 @@ int target_restore(struct target *t)
     return 0;
 }
 
-void target_confirm(struct target *t, bool keeps_fallback)
+void target_confirm(struct target *t)
 {
     zk_assert(t->claim >= 0);
-    if (!keeps_fallback) {
-        unlink(t->previous);
-    }
+    unlink(t->previous);
     unlink(t->unverified);
     unlink(t->unverified_beside);
     discard_unused_copies(t, true);

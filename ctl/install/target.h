@@ -19,8 +19,7 @@
  *      .zkfsctl-unverified.NAME~ the marker, if the working directory would have nothing else
  *      .zkfsctl-once.NAME~       marks a provisional install, on a file system without user attributes
  *
- * An install by --once without a verification is provisional, and a later follower verifies the target. "old" without
- * "unverified" is the fallback, which that follower restores after a failure.
+ * An install by --once without a verification is provisional, and a later follower verifies the target.
  *
  * A process changes these files only between target_claim and target_release.
  */
@@ -70,18 +69,16 @@ int target_stage(struct target *t, const struct content *c);
 int target_show(struct target *t, char **path);
 /* Moves the candidate back, with any changes by the check. */
 int target_hide(struct target *t, char *take_path);
-/* Renames the candidate into place. With keeps_fallback, a rollback restores the fallback if there is one. */
-int target_install(struct target *t, bool keeps_fallback);
+/* Renames the candidate into place. */
+int target_install(struct target *t);
 /* Renames the previous file back: -ENOENT if there was none. */
 int target_restore(struct target *t);
-/* Records that the install is finished. The previous file is removed, or becomes the fallback. */
-void target_confirm(struct target *t, bool keeps_fallback);
+/* Records that the install is finished, and removes the previous file. */
+void target_confirm(struct target *t);
 
 /* Marks the candidate. A file system without user attributes needs may_add_file. */
 void target_mark_provisional(struct target *t, bool may_add_file);
 bool target_is_provisional(const struct target *t);
 void target_unmark_provisional(struct target *t);
-/* False without a claim. */
-bool target_has_fallback(const struct target *t);
 
 #endif

@@ -49,7 +49,9 @@ boot_with 200 three
 rollout applied
 boot_with 500 worse
 rollout failed
-serves three
+publish 200 four
+rollout applied
+serves four
 
 mkdir zk/job
 exec 9<zk/job/.zk/lock

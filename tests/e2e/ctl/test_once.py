@@ -32,7 +32,7 @@ def test_service_that_its_follower_restarts_comes_up(bench, ctl, mount, has_grou
 
 @pytest.mark.slow
 @pytest.mark.parametrize("below", ["", "/f"], ids=["file", "directory"])
-def test_hosts_that_boot_with_a_bad_version_go_back(bench, ctl, mount, near_state_dir, below):
+def test_hosts_that_boot_with_a_bad_version_report_it_and_take_the_next(bench, ctl, mount, near_state_dir, below):
     def words(name):
         return ["follow", mount / "conf", "--to", near_state_dir / name, "--group", mount / "group", "--name", name]
 
@@ -44,10 +44,12 @@ def test_hosts_that_boot_with_a_bad_version_go_back(bench, ctl, mount, near_stat
     assert len(os.listdir(near_state_dir)) == (4 if below else 2)
     for name in "ab":
         ctl.start(*words(name), *FAST, "--verify", f'grep -q good "$ZKFS_FILE{below}"', "--", "true")
-    for follower in ctl.started:
-        await_log(follower, "restored and reloaded")
-    done = ctl.run("wait", mount / "conf", "--group", mount / "group", "--hosts", 2)
-    assert done.returncode == 1 and "failed: verify" in done.stdout and "held" in done.stdout
+    states = ["failed: verify", "held"]
+    wait_for("both report", lambda: all(any(state in follower.log() for follower in ctl.started) for state in states))
+    wait = ["wait", mount / "conf", "--group", mount / "group", "--hosts", 2]
+    assert ctl.run(*wait).returncode == 1
+    mount.write(f"conf{below}", b"good")
+    assert ctl.run(*wait).returncode == 0
     assert [(near_state_dir / f"{name}{below}").read_text() for name in "ab"] == ["good", "good"]
 
 
@@ -68,26 +70,33 @@ def test_service_that_is_still_starting_is_verified_once_and_not_reloaded(bench,
         bench.run(["umount", "-l", "etc"])
 
 
-@pytest.mark.parametrize("version", ["good", "harm"])
-def test_version_is_tried_once_more_when_a_slow_service_is_up(bench, ctl, mount, near_state_dir, version):
-    mount.write("conf", version.encode())
+@pytest.mark.slow
+def test_slow_service_is_not_reloaded_and_ends_its_hold_when_it_is_up(bench, ctl, mount, near_state_dir):
+    mount.write("conf", b"good")
     (near_state_dir / "conf").write_text("old")
     words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
     slow = [*words, "--to", near_state_dir / "conf"]
     assert ctl.run(*slow, "--once").returncode == 0
-    follower = ctl.start(*slow, "--timeout", 2, "--verify", "[ -e up ] && ! grep -q harm", "--", "true")
-    await_log(follower, "restored, but verify")
+    follower = ctl.start(*slow, "--verify", "[ -e up ]", "--", "touch", "reloaded")
+    await_log(follower, "failed: verify")
+    assert (near_state_dir / "conf").read_text() == "good"
     other = ctl.start(*words, "--to", "other", "--name", "other", "--", "true")
     await_log(other, "held")
     bench.path("up").touch()
-    if version == "good":
-        await_log(follower, "applied")
-        await_log(other, "applied")
-    else:
-        await_log(follower, "restored and reloaded")
-    done = ctl.run("wait", mount / "conf", "--group", mount / "group", "--hosts", 2)
-    found = done.returncode, (near_state_dir / "conf").read_text(), bench.path("other").exists()
-    assert found == ((0, "good", True) if version == "good" else (1, "old", False))
+    await_log(follower, "applied")
+    await_log(other, "applied")
+    assert not bench.path("reloaded").exists()
+
+
+def test_superseded_version_of_once_is_not_reloaded(bench, ctl, mount):
+    mount.write("conf", b"bad\n")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    assert ctl.run(*words, "--once").returncode == 0
+    follower = ctl.start(*words, *FAST, "--verify", "touch tried; grep -q good", "--", "sh", "-c", "cat >>reloads")
+    wait_for("it verifies", bench.path("tried").exists)
+    mount.write("conf", b"good\n")
+    await_log(follower, "applied")
+    assert ctl.lines("reloads") == ["good"]
 
 
 def test_followers_exclude_each_other_while_the_working_directory_is_away(bench, ctl, mount, near_state_dir):
