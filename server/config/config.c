@@ -619,7 +619,6 @@ static bool settle_trust_store(struct load *l)
     return true;
 }
 
-/* What one key says about another, once all are read. */
 /* A file with one server.N line needs no limits, but the server may still be a member of a recorded ensemble (F11). */
 static void settle_limits(struct config *cfg)
 {
@@ -632,6 +631,7 @@ static void settle_limits(struct config *cfg)
     }
 }
 
+/* What one key says about another, once all are read. */
 static bool settle(struct load *l)
 {
     const char *error = NULL;

@@ -139,15 +139,23 @@ static bool is_of_non_member(const struct record *r, const char *dir, const stru
            (r->place == 0 || r->place == find_place(dir));
 }
 
-/* The old members may still be serving. Without the record, a quorum of other ids would elect a second leader. */
-static bool is_member_change(const struct record *r, const char *dir,
-                             const struct quorum_config *file)
+/* The old members may still be serving. Without the record, a quorum of other ids would elect a second leader. A staging copy often
+ * has fewer servers than its original, but hardly new ones; so new ids count in a copy too, which may be on a member's new disk. */
+static bool is_member_change(const struct record *r, const char *dir, const struct ensemble *e)
 {
-    bool has_same_ids = file->server_count == r->config->server_count;
-    for (size_t i = 0; has_same_ids && i < file->server_count; i++) {
-        has_same_ids = quorum_config_find(r->config, file->servers[i].sid) != NULL;
+    const struct quorum_config *file = e->wanted;
+    bool has_new_ids = false;
+    for (size_t i = 0; i < file->server_count; i++) {
+        has_new_ids = has_new_ids || !quorum_config_find(r->config, file->servers[i].sid);
     }
-    return !has_same_ids && file->server_count > 1 && r->place == find_place(dir);
+    if (file->server_count <= 1) {
+        return false;
+    }
+    if (r->place == find_place(dir)) {
+        return has_new_ids || file->server_count != r->config->server_count;
+    }
+    return has_new_ids && e->former_sid == e->self_sid &&
+           quorum_config_find(r->config, e->self_sid);
 }
 
 /* A static list of only this server takes its address from zoo.cfg, and lets the server lead while the ensemble grows. */
@@ -157,9 +165,8 @@ static bool is_foreign(const struct record *active, const struct record *next, c
     const struct quorum_config *c = active->config;
     bool is_sole = c->is_static && e->wanted->is_static && !next->config && c->server_count == 1 &&
                    c->servers[0].sid == e->self_sid;
-    return !is_sole && !is_of_non_member(active, dir, e) &&
-           !is_member_change(active, dir, e->wanted) && !shares_a_server(active, dir, e->wanted) &&
-           !shares_a_server(next, dir, e->wanted);
+    return !is_sole && !is_of_non_member(active, dir, e) && !is_member_change(active, dir, e) &&
+           !shares_a_server(active, dir, e->wanted) && !shares_a_server(next, dir, e->wanted);
 }
 
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,

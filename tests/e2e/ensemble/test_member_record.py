@@ -226,8 +226,8 @@ def test_a_wildcard_line_binds_only_the_original_directory(bench, is_copy):
     ensemble.close()
 
 
-@pytest.mark.parametrize("own, name", [("0.0.0.0", "127.0.0.1"), (None, "localhost")])
-def test_the_only_voter_that_stays_keeps_its_record(bench, own, name):
+@pytest.mark.parametrize("own, name, disk", [("0.0.0.0", "127.0.0.1", "old"), (None, "localhost", "old"), (None, "localhost", "new")])
+def test_the_only_voter_that_stays_keeps_its_record(bench, own, name, disk):
     ensemble = Filed(bench, [OURS] * 5)
     stays = ensemble.servers[2]
 
@@ -242,6 +242,9 @@ def test_the_only_voter_that_stays_keeps_its_record(bench, own, name):
     start(own or "127.0.0.1", THREE)
     with_data(ensemble).start_some((1, 2), THREE).client(ensemble.running()).create("/later")
     ensemble.lines[3] = ensemble.lines[3].replace("127.0.0.1", name)
+    if disk == "new":
+        stays.stop()
+        shutil.copytree((stays.data / "version-2").rename(stays.data / "original"), stays.data / "version-2")
     start(own or name, (3, 4, 5))
     assert "they name none of its servers" not in stays.process.log()
     everybody_has(ensemble.start_some((4, 5), (3, 4, 5)), [3, 4, 5], ensemble.servers[3:])
