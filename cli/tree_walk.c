@@ -36,7 +36,7 @@ struct node {
     struct node *parent; /* NULL: the root */
     int32_t index;       /* in the parent's listing */
     size_t data_bytes;   /* its share of the walk's */
-    bool has_complete_child;
+    int32_t sample_start; /* index of a child; see awaits_sample */
 };
 
 struct tree_walk {
@@ -151,12 +151,12 @@ static void send_first_request(struct tree_walk *w, struct node *n)
     }
 }
 
-/* The size of a listing is unknown until it arrives, so a sample of the siblings goes first. If those are large directories,
- * their children fill the window before the other siblings are listed. */
+/* The size of a listing is unknown until it arrives. So only a sample of the siblings is in flight, unless the last one that
+ * has arrived was small. The children of large ones fill the window before further siblings are listed. */
 static bool awaits_sample(const struct tree_walk *w, const struct node *n)
 {
-    return w->mode != WALK_CONTENTS && n != w->first && n->parent && n->index >= SAMPLE_SIBLINGS &&
-           !n->parent->has_complete_child;
+    return w->mode != WALK_CONTENTS && n != w->first && n->parent &&
+           n->index >= n->parent->sample_start + SAMPLE_SIBLINGS;
 }
 
 static void start(struct tree_walk *w, struct node *n)
@@ -209,7 +209,8 @@ static void complete(const struct tree_walk *w, struct node *n)
     struct walk_znode *z = &n->znode;
     n->state = NODE_COMPLETE;
     if (n->parent) {
-        n->parent->has_complete_child = true;
+        bool is_large = z->children && z->children->names.count > WINDOW_ZNODES / SAMPLE_SIBLINGS;
+        n->parent->sample_start = n->index + (is_large ? 1 : WINDOW_ZNODES);
     }
     if (n->parent && client_is_pin_root(w->client, z->path)) {
         drop_answer(&z->children);

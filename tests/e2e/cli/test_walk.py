@@ -99,6 +99,14 @@ def test_a_listing_ends_at_the_first_error_and_has_read_at_most_a_window_ahead(b
     assert len(tap.asked) < 1100
 
 
+def test_few_large_directories_are_listed_ahead(bench, server, zk, tap):
+    create_tree(server, 300, 20)
+    zk.set_acls("/t/n0/n0", [make_digest_acl("bob", "secret", all=True)])
+    tap.pace = 0.001  # so that the first listings arrive while the window has room
+    assert zkcli(bench, tap, "ls", "-R", "/t", check=False).returncode == 1
+    assert sum(asked.op == z.GET_CHILDREN2 and asked.path.count("/") == 2 for asked in tap.asked) < 200
+
+
 def test_a_znode_may_be_deleted_after_it_was_listed(bench, server, zk, tap):
     create_tree(server, 2, 1)
     tap.on_request = lambda asked: asked.path == "/t/n0" and zk.delete("/t/n0", recursive=True)
