@@ -64,3 +64,11 @@ def test_only_the_mount_with_a_login(node):
     node.sh("echo 1 >/run/zkfs/tree/private")
     assert "Insufficient permission" in node.refusal(f"{zkcli} get /app/private")
     assert node.get("statefulsets")["items"] == []
+
+
+def test_more_servers_on_the_claim_of_an_earlier_release(node):
+    node.sh("helm uninstall -n infra servers --wait")
+    node.sh(f"helm install -n infra servers {CHART} --wait --set mount.enabled=false")
+    for pod in ("zk-1", "zk-2"):
+        assert "db.autocreate=false" in node.sh(f"kubectl -n infra exec {pod} -- cat /conf/zoo.cfg")
+        assert "private" in node.sh(f"kubectl -n infra exec {pod} -- zkcli ls /app")

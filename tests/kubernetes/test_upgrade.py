@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from node import RELEASE, REPO, WHOLE_TREE
+from node import CHART, RELEASE, REPO, WHOLE_TREE
 
 ROLLED_OUT = "kubectl rollout status statefulset/zk; kubectl rollout status daemonset/zkfs"
 OBJECTS = "kubectl get -o custom-columns=:kind,:metadata.name,:metadata.uid services,pdb,statefulsets,daemonsets,pvc"
@@ -31,3 +31,9 @@ def test_upgrade_keeps_objects_and_data(node):
 
     node.play("Upgrade the mount")
     assert "taken over" in node.sh(f"kubectl logs {node.await_mount()}")
+
+
+def test_the_chart_adopts_the_manifests(node):
+    objects = node.sh(f"{OBJECTS},pods")
+    node.sh(f"helm install zkfs {CHART} --wait --take-ownership --force-conflicts")
+    assert node.sh(f"{OBJECTS},pods") == objects

@@ -6,6 +6,11 @@
 {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace "zk" }}
   {{- $env := toJson (first .spec.template.spec.containers).env }}
   {{- $hasGrown = or (contains "db.autocreate=false" $env) (not (contains (printf "server.%d=" $pods) $env)) }}
+{{- else }}
+  {{- /* An earlier release may have left the volumes of fewer members. */}}
+  {{- $first := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace "data-zk-0" }}
+  {{- $last := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-zk-%d" (sub $pods 1)) }}
+  {{- $hasGrown = and (eq (dig "status" "phase" "" $first) "Bound") (not $last) }}
 {{- end }}
 # The address for clients.
 apiVersion: v1
