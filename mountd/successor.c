@@ -328,7 +328,15 @@ static char *check_running(const struct successor *s, enum holder_message *found
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
 
-/* -o takeover of a mount without a daemon. Only what differs is checked, so that a restart needs no server. */
+/* Whether the caller says that another supervisor restarts a crashed daemon, so that a refusal saves the mount. Otherwise a refusal
+ * would leave a dead mount. */
+static bool is_strict(const struct successor *s)
+{
+    const char *mode = getenv("ZKFS_TAKEOVER");
+    return s->options->takeover && mode != NULL && strcmp(mode, "strict") == 0;
+}
+
+/* A strict takeover of a mount without a daemon. Only what differs is checked, so that a restart needs no server. */
 static char *check_vacant(const struct successor *s, enum fusefs_difference difference,
                           enum holder_message *found, struct holder_fds *fds)
 {
@@ -448,8 +456,8 @@ static int refuse(const struct successor *s, enum holder_message found, const ch
     const char *outcome = "";
     if (found == HOLDER_SERVED) {
         outcome = "; its daemon keeps serving";
-    } else if (found == HOLDER_VACANT && s->options->takeover) {
-        outcome = "; it has no daemon, so start one with the old options, or without takeover";
+    } else if (found == HOLDER_VACANT && is_strict(s)) {
+        outcome = "; it keeps waiting for a daemon";
     }
     log_error(MODULE, "cannot take over %s: %s%s", s->mountpoint, obstacle, outcome);
     holder_close(fds);
@@ -467,7 +475,7 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
     char *obstacle;
     if (was_served) {
         obstacle = check_running(s, &found, out);
-    } else if (s->options->takeover) {
+    } else if (is_strict(s)) {
         enum fusefs_difference difference =
             fusefs_compare_options(out->fd[HOLDER_STATE], &s->options->fs);
         may_mount_anew = difference == FUSEFS_NO_STATE;

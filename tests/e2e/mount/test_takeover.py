@@ -363,7 +363,9 @@ def test_a_successor_that_cannot_continue_leaves_the_daemon_serving(bench, mount
     assert mount.process.is_running()
 
 
-def test_after_a_crash_such_a_successor_mounts_anew(bench, mount):
+@pytest.mark.parametrize("option", ["rw", "takeover"])
+def test_after_a_crash_such_a_successor_mounts_anew(bench, mount, option):
+    mount.options = [*mount.options, option]
     bench.expect_log(r"WARN +takeover cannot take over .* has format 99")
     with open(mount / ".zk/session", "rb", buffering=0) as old:
         set_format(mount, 99)

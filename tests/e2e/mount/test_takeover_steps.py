@@ -315,7 +315,8 @@ def test_a_takeover_completes_if_the_guard_is_killed_while_the_daemon_leaves(ben
 # ---- after a crash -------------------------------------------------------------------------------
 
 
-def test_a_refused_takeover_changes_nothing_after_a_crash(new_mount, zk):
+def test_a_strict_takeover_changes_nothing_after_a_crash(new_mount, zk, monkeypatch):
+    monkeypatch.setenv("ZKFS_TAKEOVER", "strict")
     options = ["takeover", *PATIENT]
     mount = new_mount(options=options)
     with Users(mount, new_mount("other"), zk) as users:
