@@ -50,6 +50,8 @@ struct zkc_options {
     bool
         has_metadata; /* the option posix: pin the ACLs that are read, too (client/libzookeeper/acl_pins.h) */
     bool probes_metadata; /* pin the ACL of a new file on each connection */
+    bool
+        skips_version_check; /* for a session that needs no newer request: it never redials on 3.4 */
     struct security security;
 };
 

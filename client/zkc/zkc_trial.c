@@ -122,7 +122,8 @@ void zkc_trial_on_config(struct zkc *z, int rc)
 {
     struct zkc_trial *t = &z->trial;
     pthread_mutex_lock(&z->lock);
-    if (rc == ZOK || rc == ZNOAUTH || (rc == ZNONODE && !t->is_check_unanswered)) {
+    bool may_check = !z->options->skips_version_check && !t->is_check_unanswered;
+    if (rc == ZOK || rc == ZNOAUTH || (rc == ZNONODE && may_check)) {
         zkc_features_on_config(&t->features, rc != ZNONODE);
     }
     pthread_mutex_unlock(&z->lock);

@@ -53,6 +53,7 @@ static struct side_session *new_session(const struct fusefs_options *options,
     struct side_session *s = xmalloc(sizeof(*s));
     s->options = connect_options_of(options);
     s->options.probes_metadata = false;
+    s->options.skips_version_check = true;
     s->zkc = zkc_new(&s->options, &callbacks);
     zkc_resume_learned(s->zkc, &(struct zkc_learned){ saved->members, saved->anchors });
     return s;

@@ -99,6 +99,17 @@ def test_rejected_create_is_repeated(mount_old, zk):
     assert len(relay.rejected) == 1
 
 
+def test_takeover_keeps_a_lock_on_3_4(mount_old, zk):
+    """Only the two daemons' own connections test the server."""
+    relay, mount = mount_old("3.4")
+    with open(mount / "f", "wb", buffering=0) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        mount.take_over()
+        file.write(b"x")
+    (mount / "d").mkdir()
+    assert zk.get("/f")[0] == b"x" and len(relay.rejected) == 2
+
+
 def test_new_server_without_config_keeps_its_features(mount_old):
     """A standalone server has none if its data come from 3.4."""
     relay, mount = mount_old("3.9", False)
