@@ -101,7 +101,8 @@ def test_each_side_sees_what_the_other_does(mount, zk):
 def test_events_services_and_locks_across_a_restart(bench, server, mount, zk):
     bench.sh("mkdir web many; echo hello >greeting; for n in $(seq 120); do echo $n >many/f$n; done", cwd=mount.path)
     watcher = mount.watch("greeting", "many", events=["close_write"])
-    with open(mount / "web/.zk/service/web1", "w"):
+    with open(mount / "web/.zk/service/web1", "wb", buffering=0) as service:
+        service.write(b"10.0.0.1:80")
         server.restart()
         wait_for_reply(zk)
         mount.sync()

@@ -11,6 +11,7 @@ from harness.servers import QUICK_JVM
 from harness.waiting import wait_for
 
 SPARK = "pyspark=3.5.5"
+HADOOP = "pyspark=3.1.3"  # in later ones, the elector refers to a relocated client that they lack
 ELECTED = "I have been elected leader"
 
 pytestmark = pytest.mark.conda(SPARK)
@@ -27,8 +28,8 @@ def start_java(bench, ensemble, conda_packages):
     spark_home = f"{conda_packages[SPARK]}/pyspark"
     started = []
 
-    def start(name, *words):
-        argv = ["java", *QUICK_JVM, "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", f"{spark_home}/jars/*", *words]
+    def start(name, *words, classpath=f"{spark_home}/jars/*"):
+        argv = ["java", *QUICK_JVM, "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", classpath, *words]
         started.append(bench.spawn(argv, name, env={"SPARK_HOME": spark_home, "SPARK_LOCAL_IP": "127.0.0.1"}))
         return started[-1]
 
@@ -63,11 +64,14 @@ def states_of(candidate):
     return re.findall(r"^state: (.*)", candidate.log(), re.M)
 
 
-def test_standby_of_hadoop_fences_and_takes_over(ensemble, start_java):
+@pytest.mark.conda(HADOOP)
+def test_standby_of_hadoop_fences_and_takes_over(ensemble, start_java, conda_packages):
+    client = Path(conda_packages[SPARK], "pyspark/jars").glob("zookeeper-*.jar")  # its own, 3.4, cannot connect on Java 17
+    classpath = ":".join([*map(str, client), f"{conda_packages[HADOOP]}/pyspark/jars/*"])
     source = Path(__file__).parent / "hadoop/Candidate.java"
-    first = start_java("first", source, ensemble.hosts, "first")
+    first = start_java("first", source, ensemble.hosts, "first", classpath=classpath)
     await_log(first, "state: active")
-    second = start_java("second", source, ensemble.hosts, "second")
+    second = start_java("second", source, ensemble.hosts, "second", classpath=classpath)
     await_log(second, "state: standby")
 
     ensemble.leader().kill9()
