@@ -254,6 +254,14 @@ static void warn_of_extra_words(const struct command *command, const struct comm
     }
 }
 
+/* An old server closes the connection after a request that it does not know. This read is lost in place of the next command. */
+static void absorb_disconnect(struct cli *cli)
+{
+    struct answer *a = client_exists(&cli->client, "/", false);
+    client_wait(&cli->client, a, 0);
+    answer_free(a);
+}
+
 static enum cli_status run_command(struct cli *cli, const struct command *command,
                                    const struct command_args *args)
 {
@@ -264,6 +272,9 @@ static enum cli_status run_command(struct cli *cli, const struct command *comman
     if (!command->is_local && !client_is_open(&cli->client)) {
         fputs("Not connected\n", stderr);
         return CLI_NO_SERVER;
+    }
+    if (cli->failure == ZUNIMPLEMENTED && client_is_open(&cli->client)) {
+        absorb_disconnect(cli);
     }
     bool is_reached = command->is_local || client_reach(&cli->client, tell_of_silence);
     cli->failure = ZOK;

@@ -16,6 +16,13 @@ def test_ls2_and_rmr(bench, server, zk):
     assert zk.get_children("/") == ["zookeeper"]
 
 
+@pytest.mark.apache_old
+@pytest.mark.parametrize("server_kind", ["apache"])
+def test_script_goes_on_after_a_request_that_3_4_rejects(bench, server, zk):
+    bench.run([ZKCLI, "-server", server.hosts], stdin="create -c /container\ncreate /next\n", check=False)
+    assert zk.exists("/next")
+
+
 @pytest.mark.parametrize("server_kind", ["zkserver"])
 def test_failure_names_the_version_that_is_needed(bench, server):
     needs = {
