@@ -31,6 +31,7 @@ struct zkc_state {
     bool is_uncertain;
     bool refuses_metadata; /* the servers reject the ACL that new files get with the option posix */
     bool is_3_4;           /* the server is ZooKeeper 3.4, which has no containers and no TTLs */
+    bool has_met_3_4;      /* this server or an earlier one, so another member may still be */
     int64_t id;            /* of the session that is, or was last, connected */
     int timeout_ms;        /* of that session, as negotiated */
     int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */

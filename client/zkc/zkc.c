@@ -176,6 +176,7 @@ void zkc_get_state(struct zkc *z, struct zkc_state *out)
 {
     out->is_connected = counts_as_connected(z);
     out->is_3_4 = z->trial.is_3_4;
+    out->has_met_3_4 = z->trial.has_met_3_4;
     out->is_read_only = out->is_connected && z->read_only;
     out->is_offline = !out->is_connected && z->offline;
     out->is_uncertain = clock_boot_ms() >= z->dial.certain_until_ms;

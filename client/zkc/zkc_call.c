@@ -518,7 +518,7 @@ static int hand_over_read(struct zkc *z, struct zkc_call *call)
 
 static int hand_over_write(struct zkc *z, struct zkc_call *call)
 {
-    call->is_emulated = zkc_trial_lacks_locked(z, call);
+    call->is_emulated = zkc_emulation_applies_locked(z, call);
     if (call->is_emulated) {
         return zkc_emulation_hand_over_locked(z, call);
     }

@@ -60,9 +60,20 @@ static void on_turn(int rc, const struct Stat *stat, const void *arg)
     zkc_call_on_void(zkc_is_lost(rc) ? rc : refusal, call);
 }
 
+static bool is_ordinary_create(const struct zkc_call *call)
+{
+    return call->op == ZKC_OP_CREATE && call->mode <= ZOO_EPHEMERAL_SEQUENTIAL;
+}
+
+bool zkc_emulation_applies_locked(const struct zkc *z, const struct zkc_call *call)
+{
+    return zkc_trial_lacks_locked(z, call) ||
+           (z->trial.features.has_met_3_4 && is_ordinary_create(call));
+}
+
 int zkc_emulation_hand_over_locked(struct zkc *z, struct zkc_call *call)
 {
-    if (call->op == ZKC_OP_CREATE && call->mode <= ZOO_EPHEMERAL_SEQUENTIAL) {
+    if (is_ordinary_create(call)) {
         return hand_over_create(z, call);
     }
     return zoo_aexists(z->zh, "/", 0, on_turn, call);

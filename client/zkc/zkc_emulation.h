@@ -11,6 +11,7 @@
  *      container, TTL, tree    ZUNIMPLEMENTED
  *      unwatch                 ZNOWATCHER. The server keeps the watch until it fires or the connection ends.
  */
+#include <stdbool.h>
 #include <stdint.h>
 
 struct zkc;
@@ -22,6 +23,8 @@ struct zkc_emulation {
     int64_t zxid;
 };
 
+/* Whether the call is served here. Once the mount has met 3.4, ordinary creates are on every server. */
+bool zkc_emulation_applies_locked(const struct zkc *z, const struct zkc_call *call);
 /* Gives the requests to the library, and returns its error code. */
 int zkc_emulation_hand_over_locked(struct zkc *z, struct zkc_call *call);
 

@@ -32,7 +32,9 @@ enum zkc_support { ZKC_UNKNOWN, ZKC_SUSPECT, ZKC_ON_TRIAL, ZKC_PRESENT, ZKC_ABSE
 
 struct zkc_features {
     enum zkc_support support[ZKC_FEATURE_COUNT];
-    bool has_met_3_4; /* such a member copies /zookeeper/config from a newer leader */
+    /* The ensemble may still have such a member. It copies /zookeeper/config from a newer leader, and leaves the quorum at the txn
+     * of a create2 or a container. */
+    bool has_met_3_4;
 };
 
 /* How a connection relates to the previous one. */

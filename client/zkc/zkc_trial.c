@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/zkc/zkc_trial.h"
 
+#include <string.h>
+
 #include "common/log.h"
 #include "common/proto/client_frames.h"
 #include "common/proto/opcode.h"
@@ -50,17 +52,38 @@ static void note_lack_locked(struct zkc *z, enum zkc_feature feature)
     struct zkc_trial *t = &z->trial;
     zkc_features_on_rejected(&t->features, feature);
     t->is_3_4 = zkc_features_lack(&t->features, ZKC_FEATURE_3_5);
+    t->has_met_3_4 = t->features.has_met_3_4;
     t->is_check_unanswered = false;
+}
+
+static void warn_of_networks(const struct ACL_vector *acl)
+{
+    for (int i = 0; i < acl->count; i++) {
+        const struct Id *id = &acl->data[i].id;
+        if (strcmp(id->scheme, "ip") == 0 && strchr(id->id, '/')) {
+            log_warn("zkc",
+                     "acl= has the network ip:%s, which needs ZooKeeper 3.5 or later. Every create "
+                     "will fail with EINVAL; name single addresses, or use a login",
+                     id->id);
+        }
+    }
 }
 
 static void log_lack(struct zkc *z, enum zkc_feature feature)
 {
-    if (z->trial.logged != feature) {
-        z->trial.logged = feature;
-        log_info("zkc", "server=%s %s", z->server,
-                 feature == ZKC_FEATURE_3_5
-                     ? "is ZooKeeper 3.4: containers and TTLs need 3.5, recursive watches 3.6"
-                     : "has no recursive watches, which need ZooKeeper 3.6; watching each file");
+    if (z->trial.logged == feature) {
+        return;
+    }
+    z->trial.logged = feature;
+    if (feature == ZKC_FEATURE_3_5) {
+        log_info("zkc",
+                 "server=%s is ZooKeeper 3.4: containers and TTLs need 3.5, recursive watches 3.6",
+                 z->server);
+        warn_of_networks(&z->acl);
+    } else {
+        log_info("zkc",
+                 "server=%s has no recursive watches, which need ZooKeeper 3.6; watching each file",
+                 z->server);
     }
 }
 

@@ -21,6 +21,7 @@ struct zkc_call;
 struct zkc_trial {
     struct zkc_features features;
     atomic_bool is_3_4;       /* a copy from features, for zkc_get_state */
+    atomic_bool has_met_3_4;  /* likewise */
     atomic_bool is_redialing; /* from a rejection until the next attempt has ended */
     bool is_check_unanswered; /* after a reconnect: the server may close without a reply */
     enum zkc_feature logged;  /* the I/O thread's; the last lack that it has logged */

@@ -323,7 +323,7 @@ static void send_entries(struct lock *l, struct entries *e, zkc_done_fn done)
 
 static void send_make_queue(struct lock *l, zkc_done_fn done)
 {
-    int mode = l->core->session.is_3_4 || l->has_plain_queue ? ZOO_PERSISTENT : ZOO_CONTAINER;
+    int mode = l->core->session.has_met_3_4 || l->has_plain_queue ? ZOO_PERSISTENT : ZOO_CONTAINER;
     zk_request_create_mode(l->core, l->queue, NULL, -1, NULL, mode, -1, NULL, done, l);
 }
 

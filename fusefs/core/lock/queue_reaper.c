@@ -67,7 +67,7 @@ static void on_listed(void *arg, const struct zkc_result *result)
 
 void queue_reaper_search(struct core *core, const char *queue)
 {
-    if (!core->session.is_3_4) {
+    if (!core->session.has_met_3_4) {
         return;
     }
     char *path = name_parent(queue);

@@ -43,6 +43,8 @@ def test_all_members_are_replaced_together(bench, ensemble, new_server):
     assert "/zookeeper/other: only on" in bench.run([ZKSERVER, "verify", *pair], check=False).stdout
 
     mount.sync()
+    bench.sh("for w in 1 2 3; do for n in $(seq 20); do echo $n >app/.zk/sequential/$w- || touch ../failed; done & done; wait", cwd=mount.path)
+    assert not bench.path("failed").exists()
     (mount / "app/.zk/container/new").write_bytes(b"")
     assert (mount.read("app/greeting"), mount.session_id()) == (b"hello\n", session)
     mount.close()
@@ -52,6 +54,24 @@ def test_all_members_are_replaced_together(bench, ensemble, new_server):
         server.settings["snapshot.trust.empty"] = None
         server.write_config()
     assert "/app/new" in ensemble.start().assert_equal_trees()
+
+
+@pytest.mark.conda("pyspark=3.5.5")
+def test_mount_on_an_upgraded_member_keeps_the_others_in_the_quorum(bench, ensemble):
+    upgraded = ensemble.start().followers()[0]
+    mount = Mount(bench, upgraded.hosts, options=["session_timeout=40"]).start()
+    (mount / "before").mkdir()
+    upgraded.classpath = apache_jars("3.6")
+    upgraded.settings["snapshot.trust.empty"] = "true"
+    upgraded.write_config()
+    upgraded.restart()
+    mount.sync()
+    reconnects = mount.stats()["zkfs_reconnects_total"]
+    bench.sh("set -e; mkdir app; echo 1 >app/f; echo job >app/.zk/sequential/job-; flock app/f true", cwd=mount.path)
+    mount.sync()
+    assert mount.stats()["zkfs_reconnects_total"] == reconnects
+    mount.close()
+    assert all(server.client().exists("/app/f") for server in ensemble.servers)
 
 
 @pytest.mark.parametrize("sid", [1, 2])

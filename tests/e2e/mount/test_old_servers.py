@@ -86,6 +86,7 @@ def test_mount_follows_an_upgrade_and_its_rollback(bench, mount_old, zk):
                 (mount / f".zk/container/c{turn}").write_bytes(b"")
             assert refusal.value.errno == errno.EOPNOTSUPP
     assert sorted(name.split("-")[0] for name in zk.get_children("/")) == ["c1", "c3", "item0", "item1", "item2", "item3", "zookeeper"]
+    assert z.CREATE2 not in relay.served  # another member may still be 3.4
     assert set(relay.rejected) == {z.REMOVE_WATCHES}
     assert "need ZooKeeper 3.5" in mount.process.log()
 
@@ -108,6 +109,13 @@ def test_takeover_keeps_a_lock_on_3_4(mount_old, zk):
         file.write(b"x")
     (mount / "d").mkdir()
     assert zk.get("/f")[0] == b"x" and len(relay.rejected) == 2
+
+
+def test_network_in_the_acl_is_reported_on_3_4(bench, mount_old):
+    warning = "ip:127.0.0.0/8, which needs ZooKeeper 3.5"
+    bench.expect_log(warning)
+    _, mount = mount_old("3.4", options=["acl=ip:127.0.0.0/8:cdrwa"])
+    wait_for("the mount warns", lambda: warning in mount.process.log())
 
 
 def test_new_server_without_config_keeps_its_features(mount_old):
