@@ -94,10 +94,8 @@ int zkc_start(struct zkc *z)
 /* Needs no lock: a redial begins before connected is cleared, and ends after it is set. */
 static bool counts_as_connected(const struct zkc *z)
 {
-    if (z->connected) {
-        return true;
-    }
-    return z->trial.is_redialing || z->connected;
+    bool is_up = atomic_load(&z->connected) || atomic_load(&z->trial.is_redialing);
+    return is_up || atomic_load(&z->connected); /* the redial may have ended between the loads */
 }
 
 void zkc_drain(struct zkc *z, int timeout_ms)
