@@ -50,6 +50,20 @@ static void *map(int fd, size_t offset, size_t len)
     return at;
 }
 
+/* The kernel serves no page fault in the read of a killed process, and fails that request with EIO. So the start of each slot is
+ * faulted in here. Whole slots would cost each mount 4 MB. NULL with errno. */
+static struct journal_header *map_header_and_slots(int fd)
+{
+    enum { PAGE_BYTES_MIN = 4096 };
+    char *at = map(fd, 0, LOG_OFFSET);
+    for (size_t slot = UNIT_BYTES; at && slot < LOG_OFFSET; slot += SLOT_BYTES) {
+        for (size_t page = 0; page < UNIT_BYTES; page += PAGE_BYTES_MIN) {
+            (void)*(volatile const char *)(at + slot + page);
+        }
+    }
+    return (void *)at;
+}
+
 static bool resize(struct journal *j, size_t cap)
 {
     cap = (cap + UNIT_BYTES - 1) / UNIT_BYTES * UNIT_BYTES;
@@ -82,7 +96,7 @@ int journal_create(struct journal *j)
                  strerror(-err));
         journal_close(j);
     }
-    j->header = map(j->fd, 0, LOG_OFFSET);
+    j->header = map_header_and_slots(j->fd);
     if (!j->header) {
         return -errno;
     }
@@ -95,10 +109,17 @@ int journal_open(struct journal *j, int take_fd)
 {
     struct stat st;
     *j = (struct journal){ .log.grow = grow, .fd = take_fd };
-    if (fstat(j->fd, &st) != 0 || !(j->header = map(j->fd, 0, LOG_OFFSET))) {
+    if (fstat(j->fd, &st) != 0) {
         return -errno;
     }
-    uint64_t range = st.st_size >= LOG_OFFSET ? atomic_load(&j->header->range) : 0;
+    if (st.st_size < LOG_OFFSET) {
+        return -ENODATA;
+    }
+    j->header = map_header_and_slots(j->fd);
+    if (!j->header) {
+        return -errno;
+    }
+    uint64_t range = atomic_load(&j->header->range);
     j->start = range >> 32;
     j->log.len = range & UINT32_MAX;
     if (j->start >= j->log.len || j->log.len > (size_t)st.st_size - LOG_OFFSET) {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Running programs do not notice that the daemon was replaced."""
+import contextlib
 import errno
 import fcntl
 import os
@@ -540,3 +541,25 @@ def test_listings_and_lookup_counts_survive_kills(server, new_mount, options):
         lister.result()
     forget_everything(mount)
     wait_for(lambda: f"the inodes are freed: {mount.stats()['zkfs_inodes']}", lambda: mount.stats()["zkfs_inodes"] < 10)
+
+
+def test_a_write_that_arrives_with_the_kill_is_not_failed_by_the_kernel(mount, zk):
+    """The daemon shares one CPU with this test, at idle priority, so that it reads the request after SIGKILL was sent."""
+    value, cpus = b"x" * 60000, os.sched_getaffinity(0)
+    for _ in range(3):
+        start = prepare_successor(mount)
+        with open(mount / "f", "wb", buffering=0) as file, ThreadPoolExecutor() as pool:
+            file.write(b"first")
+            for thread in map(int, os.listdir(f"/proc/{mount.process.pid}/task")):
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setaffinity(thread, {min(cpus)})
+                    os.sched_setscheduler(thread, os.SCHED_IDLE, os.sched_param(0))
+            os.sched_setaffinity(0, {min(cpus)})
+            try:
+                written = pool.submit(file.write, value)
+                mount.kill9()
+            finally:
+                os.sched_setaffinity(0, cpus)
+            assert start()
+            assert written.result() == len(value)
+        assert zk.get("/f")[0] == b"first" + value
