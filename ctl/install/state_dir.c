@@ -17,23 +17,18 @@
 
 static const char of_root[] = "/var/lib/zkfsctl";
 
-static bool is_in_var_tmp(void)
+static char *name_state_dir(uid_t user)
 {
-    return geteuid() != 0;
+    return user == 0 ? xstrdup(of_root) : xasprintf("/var/tmp/zkfsctl-%u", user);
 }
 
-static char *name_state_dir(void)
-{
-    return is_in_var_tmp() ? xasprintf("/var/tmp/zkfsctl-%u", geteuid()) : xstrdup(of_root);
-}
-
-static int check_private(const char *dir)
+static int check_private(const char *dir, uid_t user)
 {
     struct stat st;
     if (lstat(dir, &st) != 0) {
         return -errno;
     }
-    return S_ISDIR(st.st_mode) && st.st_uid == geteuid() && !(st.st_mode & 077) ? 0 : -EACCES;
+    return S_ISDIR(st.st_mode) && st.st_uid == user && !(st.st_mode & 077) ? 0 : -EACCES;
 }
 
 /* Names the target's directory by its inode, so that a new directory of the same path does not inherit a previous file. NULL: the
@@ -61,11 +56,11 @@ static char *name_place(const char *dir, const char *work)
 char *state_dir_move_in(const char *work)
 {
     enum { ATTEMPTS_MAX = 5 }; /* another follower may prune the directory */
-    char *dir = name_state_dir();
+    char *dir = name_state_dir(geteuid());
     char *place = name_place(dir, work);
     int err = -ENOENT;
     for (int i = 0; place && i < ATTEMPTS_MAX && err == -ENOENT; i++) {
-        err = mkdir(dir, 0700) == 0 || errno == EEXIST ? check_private(dir) : -errno;
+        err = mkdir(dir, 0700) == 0 || errno == EEXIST ? check_private(dir, geteuid()) : -errno;
         if (!err && renameat2(AT_FDCWD, work, AT_FDCWD, place, RENAME_NOREPLACE) != 0) {
             err = -errno;
         }
@@ -78,10 +73,10 @@ char *state_dir_move_in(const char *work)
     return place;
 }
 
-void state_dir_move_out(const char *work)
+static void move_out(const char *work, uid_t user)
 {
-    char *dir = name_state_dir();
-    char *place = check_private(dir) == 0 ? name_place(dir, work) : NULL;
+    char *dir = name_state_dir(user);
+    char *place = check_private(dir, user) == 0 ? name_place(dir, work) : NULL;
     if (place && rename(place, work) != 0 && (errno == ENOTEMPTY || errno == EEXIST)) {
         (void)copy_remove(place);
     }
@@ -89,9 +84,21 @@ void state_dir_move_out(const char *work)
     free(dir);
 }
 
+void state_dir_move_out(const char *work)
+{
+    move_out(work, geteuid());
+    /* The owner of the target's directory could as well have put the files there. */
+    struct stat st;
+    char *parent = files_parent(work);
+    if (geteuid() == 0 && stat(parent, &st) == 0 && st.st_uid != 0) {
+        move_out(work, st.st_uid);
+    }
+    free(parent);
+}
+
 void state_dir_prune(void)
 {
-    if (!is_in_var_tmp()) { /* in /var/tmp, another user could then take the name */
+    if (geteuid() == 0) { /* in /var/tmp, another user could then take the name */
         rmdir(of_root);
     }
 }

@@ -11,7 +11,8 @@
 
 /* Moves the working directory into the state directory. Returns the new path for the caller to free, or NULL on failure. */
 char *state_dir_move_in(const char *work);
-/* Undoes state_dir_move_in. If both paths exist, the one in the state directory is outdated, and is removed. */
+/* Undoes state_dir_move_in; root also undoes that of the user who owns the target's directory. If both paths exist, the one in the
+ * state directory is outdated, and is removed. */
 void state_dir_move_out(const char *work);
 /* Removes root's state directory if it is empty. */
 void state_dir_prune(void);

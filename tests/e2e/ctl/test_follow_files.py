@@ -314,3 +314,16 @@ def test_target_that_a_mount_covers_later_is_not_written(bench, ctl, mount):
     finally:
         bench.run(["umount", "-l", bench.path("later")])
     assert mount.read("shared") == b"precious"
+
+
+@pytest.mark.no_sanitizer("an ordinary user cannot write the sanitizer's report")
+def test_root_rolls_back_what_the_owner_of_the_directory_left_unverified(ctl, as_nobody, near_state_dir):
+    mount, follow = as_nobody
+    os.chown(near_state_dir, 65534, 65534)
+    words = [mount / "conf", "--to", near_state_dir / "f", "--", "sh", "-c"]
+    mount.write("conf", b"good")
+    assert follow(*words, "true").returncode == 0
+    mount.write("conf", b"harm")
+    assert follow(*words, "kill -9 $PPID").returncode == -signal.SIGKILL
+    assert ctl.run("follow", "--once", *words, "grep -q good").returncode == 1
+    assert (near_state_dir / "f").read_text() == "good"
