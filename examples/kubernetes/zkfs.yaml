@@ -28,7 +28,7 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: zkfs
-          image: zkfs:0.3.0
+          image: zkfs:0.4.0
           command: [zkfs-supervisor]
           args:
             - "zk.$(NAMESPACE).svc:2181"

@@ -1,6 +1,6 @@
 server:
   enabled: true
-  image: zkserver:0.3.0
+  image: zkserver:0.4.0
   # Voting members: 1, 3, 5 or 7. Change it by two at a time.
   replicas: 3
   # Further members without a vote. A voter must become one before it is removed.
@@ -14,7 +14,7 @@ server:
 
 mount:
   enabled: true
-  image: zkfs:0.3.0
+  image: zkfs:0.4.0
   # An existing ensemble, such as zk1:2181,zk2:2181/app. The default is this chart's.
   hosts: ""
   # Options of zkfs(8), such as [gid=2181, umask=002]. allow_other and cache_dir= are always set.
