@@ -28,7 +28,7 @@ struct snapshot_schedule {
 
 void snapshot_schedule_init(struct snapshot_schedule *s, int64_t snap_count, bool scales,
                             struct prng *rng, const struct data_tree *tree);
-/* Counts txns that have been applied, and their bytes in the log. */
+/* Counts txns that have been applied or replayed, and their bytes in the log. */
 void snapshot_schedule_add(struct snapshot_schedule *s, int64_t txns, int64_t bytes);
 /* Returns whether a snapshot of the tree is due now, and if so plans the next one. */
 bool snapshot_schedule_take_due(struct snapshot_schedule *s, struct prng *rng,

@@ -373,6 +373,7 @@ static int replay(struct run *r)
         }
         apply(r, &txn);
         out->last_zxid = entry.zxid;
+        out->txn_bytes += (int64_t)entry.len;
     }
     if (rc != 0 && !out->abstains) {
         return refuse(r, rc, "%s", txnlog_reader_error(r->reader));
@@ -511,6 +512,7 @@ static int find_state(struct run *r)
     int rc = load_snapshot(r);
     r->out->snapshot_ms = clock_now_ms() - begin_ms;
     bool has_snapshot = rc == 0;
+    r->out->has_sound_snapshot = has_snapshot && r->valid_index + 1 == r->snapshots.count;
     if (rc != 0 && rc != -ENOENT) {
         return rc;
     }

@@ -44,6 +44,8 @@ struct recovery {
     int64_t snapshot_zxid;     /* that was loaded; 0 if fresh */
     bool is_snapshot_fuzzy;    /* it shows more than one moment, as Apache's may, and no whole one of ours */
     int64_t txn_count;         /* replayed */
+    int64_t txn_bytes;         /* of those */
+    bool has_sound_snapshot;   /* the newest one was loaded; else it is damaged, or there is none */
     int64_t snapshot_ms;       /* what loading it has taken */
     int64_t digest_mismatches; /* txns whose logged digest is not the tree's, if that is ignored */
     bool is_fresh;             /* the directories were empty: snapshot.0 was written */

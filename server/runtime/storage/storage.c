@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "server/config/member_record.h"
+#include "server/store/disk_space.h"
 #include "server/store/txnlog_tail.h"
 
 /* Bytes on their way to the disk before clients that wait for it are not read any more. */
@@ -370,10 +371,27 @@ static void on_snapshot_slice(void *arg)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-/* Operators rely on the newest snapshot being current after a restart, as with Apache's server. */
+static bool has_room_for_first_snapshot(const struct storage *s)
+{
+    struct fs_space space;
+    return fsops_posix.space(fsops_posix.ctx, s->recovered.snapshot_dir, &space) != 0 ||
+           disk_space_allows_extra_snapshot(space, snapshot_estimate_bytes(s->rt->peer->tree));
+}
+
+/* Operators rely on the newest snapshot being current after a restart, as with Apache's server. But restarts must not fill the disk. */
 static void plan_first_snapshot(struct storage *s)
 {
-    s->rt->outbox.snapshot_due = s->recovered.txn_count > 0;
+    const struct recovery *r = &s->recovered;
+    bool is_needed = !r->has_sound_snapshot || r->digest_mismatches > 0;
+    s->rt->outbox.snapshot_due = r->txn_count > 0 && (is_needed || has_room_for_first_snapshot(s));
+    if (r->txn_count > 0 && !s->rt->outbox.snapshot_due) {
+        log_warn(module,
+                 "low disk space: writing no snapshot at the start, so the newest one in %s lacks "
+                 "txns=%" PRId64 "; enlarge the disk, or run `zkserver cleanup`",
+                 r->snapshot_dir, r->txn_count);
+        s->log_bytes = r->txn_bytes;
+        snapshot_schedule_add(&s->rt->peer->snapshots, r->txn_count, r->txn_bytes);
+    }
     if (s->rt->cfg->purge_interval_ms > 0) {
         snap_thread_purge(s->snap,
                           (size_t)s->rt->cfg->purge_retain_count); /* the limits may be new */

@@ -255,3 +255,18 @@ def test_the_example_statefulset_purges(bench):
         bench.path(name).mkdir()
     bench.run([REPO / "containers/zkserver-entrypoint", "zkserver", "--print-config"], env=env)
     assert "autopurge.purgeInterval=1\n" in bench.path("ZOO_CONF_DIR", "zoo.cfg").read_text()
+
+
+def test_restarts_do_not_fill_a_disk_that_is_not_purged(new_server, tmpfs, bench):
+    server = new_server("zkserver", autopurge__purgeInterval=0)
+    tmpfs(server.data, "32m")
+    zk = server.start().client()
+    for number in range(8):
+        zk.create(f"/{number}", bytes(500_000))
+    bench.expect_log("low disk space: writing no snapshot at the start")
+    for _ in range(10):
+        server.close_clients()
+        server.restart()
+        server.raw()
+    assert free_bytes(server) > 7 * MIB
+    assert "writing no snapshot at the start" in server.process.log()
