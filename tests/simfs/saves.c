@@ -262,7 +262,10 @@ void saver_save(struct saver *s)
         check_outcome(&save);
     }
     /* A second writer needs the znode. */
-    s->empty_creates += !is_deferred || visits != s->visits_begun;
+    bool creates_empty = !is_deferred || visits != s->visits_begun;
+    s->empty_creates += creates_empty;
+    /* If the reply is lost and a rename removes the znode, no client can tell that the create was applied. */
+    s->empty_creates += creates_empty && s->is_in_renamed_dir && !has_stayed_connected(before);
 }
 
 /* ---- other processes --------------------------------------------------------------------------------------------------- */
