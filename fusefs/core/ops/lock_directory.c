@@ -199,9 +199,35 @@ static void look(void *arg, bool is_due)
     }
 }
 
-void lock_directory_finish_removal(struct core *core, const char *path, int64_t czxid)
+static struct removal *new_removal(struct core *core, const char *path, int64_t czxid)
 {
     struct removal *m = xmalloc(sizeof(*m));
     *m = (struct removal){ core, xstrdup(path), czxid };
-    look(m, true);
+    return m;
+}
+
+void lock_directory_finish_removal(struct core *core, const char *path, int64_t czxid)
+{
+    look(new_removal(core, path, czxid), true);
+}
+
+static void on_creators_signals(void *arg, const struct proc_query *p)
+{
+    if (p->found == CALLER_DIES) {
+        look(arg, true);
+    } else {
+        end_removal(arg, true);
+    }
+}
+
+void lock_directory_remove_if_abandoned(const struct request *r, const char *path, int64_t czxid)
+{
+    struct removal *m = new_removal(r->core, path, czxid);
+    if (r->is_given_up) {
+        look(m, true);
+    } else {
+        action_proc_query(r->core,
+                          (struct proc_query){ .kind = PROC_QUERY_SIGNALS, .thread = r->thread },
+                          on_creators_signals, m);
+    }
 }

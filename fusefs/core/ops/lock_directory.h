@@ -22,4 +22,8 @@ void lock_directory_store_first(struct request *r, const char *path, done_fn don
  * the next holder's, and stays. If the daemon ends first, it logs that the lock may remain. */
 void lock_directory_finish_removal(struct core *core, const char *path, int64_t czxid);
 
+/* Removes the lock file that the request has just created, if a signal ends the caller before its open returns. git can remove its
+ * lock only from then on. Call it before the reply. */
+void lock_directory_remove_if_abandoned(const struct request *r, const char *path, int64_t czxid);
+
 #endif

@@ -23,12 +23,15 @@
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/ops/create_run.h"
+#include "fusefs/core/ops/deferred_op.h"
+#include "fusefs/core/ops/lock_directory.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/reply/precheck.h"
 #include "fusefs/core/reply/reply.h"
+#include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -51,6 +54,9 @@ struct make {
     struct fuse_file_info fi;
     struct metadata metadata;
     struct ACL_vector acl; /* owned; see former_acl.h; empty: that of new znodes */
+    bool is_lock_file;     /* see place_lock_file in ops_memfile.c */
+    struct op op;          /* of a lock file; its name is in path */
+    int64_t lock_czxid;    /* of a lock file that has been created */
     size_t target_len;
     char target[]; /* of a symbolic link */
 };
@@ -152,8 +158,17 @@ static void on_known(void *arg, int rc)
 
 static void on_armed(void *arg, int rc)
 {
-    (void)rc; /* the directory exists, armed or not */
+    (void)rc; /* the znode exists, armed or not */
     on_known(arg, ZOK);
+}
+
+/* The lock file is read before the reply, because the kernel may ask for its attributes within the same open. A signal during that
+ * wait would go unnoticed. */
+static void on_lock_file_read(void *arg, int rc)
+{
+    struct make *m = arg;
+    lock_directory_remove_if_abandoned(&m->r, m->path, m->lock_czxid);
+    on_armed(m, rc);
 }
 
 /* All is known of a new node but its watches: they are set behind the answer, which the kernel is told not to keep. */
@@ -179,6 +194,9 @@ static void learn_new(struct make *m, const struct Stat *stat)
         on_known(m, ZOK);
         fetch_arm(core, dir, NULL, NULL);
         core_unref(core, dir);
+    } else if (m->is_lock_file && m->write.change.kind == IN_DOUBT_CLAIM) {
+        m->lock_czxid = stat->czxid;
+        fetch_node(core, m->node, on_lock_file_read, m);
     } else {
         refetch_note_own(core, m->node, m->dir);
         on_known(m, ZOK);
@@ -207,11 +225,27 @@ static void open_existing(struct make *m)
     }
 }
 
+/* git config needed no room in a quota while its lock was a scratch file, so the lock becomes one again. */
+static void make_lock_file_in_memory(struct make *m)
+{
+    action_log(m->r.core, LOG_WARN, "lock",
+               "path=%s exceeds a quota, so it stays on this host and excludes no other host",
+               m->path);
+    struct deferred_op *again = deferred_op_new(&m->r, &m->op, REQUEST_READS);
+    make_end(m, EDQUOT);
+    if (again) {
+        again->results.lock_file = LOCK_FILE_IN_MEMORY;
+        deferred_op_resume(again);
+    }
+}
+
 static void on_made(void *arg, const struct zk_write_outcome *outcome)
 {
     struct make *m = arg;
     if (outcome->rc == ZNODEEXISTS && m->write.change.kind == IN_DOUBT_ENSURE) {
         open_existing(m);
+    } else if (m->is_lock_file && errno_from_zk(outcome->rc) == EDQUOT && request_is_open(&m->r)) {
+        make_lock_file_in_memory(m);
     } else if (outcome->rc != ZOK) {
         make_end(m, errno_from_zk(outcome->rc));
     } else {
@@ -265,6 +299,7 @@ static void on_replaced(void *arg, int rc)
 void make_node(struct request *r, const struct op *op, struct inode *dir, enum inode_kind kind,
                bool is_exclusive)
 {
+    bool is_lock_file = r->results && r->results->lock_file == LOCK_FILE_IN_ENSEMBLE;
     struct make *m = request_keep(r, sizeof(*m) + op->size + 1, REQUEST_CHANGES);
     if (!m) {
         return;
@@ -272,6 +307,11 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     m->dir = inode_ref(dir);
     m->path = name_join(dir->path, op->name);
     m->kind = kind;
+    m->is_lock_file = is_lock_file;
+    if (is_lock_file) {
+        m->op = *op;
+        m->op.name = name_base(m->path);
+    }
     m->write = (struct zk_write){ .core = r->core, .ops = &create_ops, .arg = m, .path = m->path };
     m->write.change.kind = is_exclusive ? IN_DOUBT_CLAIM : IN_DOUBT_ENSURE;
     m->opens = op->has_file;
@@ -288,6 +328,9 @@ void make_node(struct request *r, const struct op *op, struct inode *dir, enum i
     int64_t czxid = deferred_unlink_czxid(r->core, m->path);
     m->was_hidden = may_reuse && deferred_unlink_cancel(r->core, m->path, wanted);
     if (m->was_hidden) {
+        if (is_exclusive) {
+            request_note_begun(&m->r); /* run again by a successor, it would find the znode */
+        }
         m->hidden_czxid = czxid;
         open_existing(m);
     } else if (!may_reuse || m->target_len > 0 ||

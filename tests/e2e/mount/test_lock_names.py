@@ -3,13 +3,17 @@
 import errno
 import fcntl
 import os
+import signal
+import threading
 
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from harness import rawzk as z
+from harness.bench import ZKCLI
 from harness.files import fails_with
 from harness.takeover import PATIENT, is_locked
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.parametrize("server_kind", ["zkserver"])
 
@@ -85,6 +89,44 @@ def test_git_config_is_a_write_for_other_hosts(bench, mount, other):
         bench.run(["git", "config", "-f", mount / "config", "a.b", str(number)])
         other.sync()
     assert watcher.kinds("config") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"] * 3
+
+
+@pytest.mark.own_server(enforceQuota="true")
+def test_git_config_saves_at_a_full_count_quota(bench, server, mount, zk):
+    bench.expect_log("[Qq]uota")
+    zk.create("/d/config", b"", makepath=True)
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-N", "2", "/d"])
+    mount.sync()
+    bench.run(["git", "config", "-f", mount / "d/config", "a.b", "new"])
+    assert b"new" in zk.get("/d/config")[0] and "excludes no other host" in mount.process.log()
+
+
+@pytest.mark.parametrize("held", [z.CREATE2, z.GET_DATA], ids=["create", "read"])
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGUSR1], ids=["fatal", "handled"])
+def test_config_lock_is_removed_if_its_create_outlives_the_caller(bench, tap, new_mount, zk, number, held):
+    def hold(asked):
+        seen.append(asked.op)
+        if asked.op == held and z.CREATE2 in seen and not is_held.is_set():
+            tap.hold()
+            is_held.set()
+
+    seen, is_held = [], threading.Event()
+    mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "allow_other", f"timeout={TIMEOUT}"])
+    tap.on_request = hold
+    caller = bench.spawn(["sh", "-Cc", f"trap : USR1; : > {mount / 'config.lock'}"], "caller")
+    caller.killed_by_test = True
+    wait_for("the request is sent", is_held.is_set)
+    caller.signal(number)
+    tap.release()
+    if number == signal.SIGTERM:
+        assert caller.wait() == -number
+        wait_for("the lock is removed", lambda: (z.DELETE, "/config.lock") in tap.asked and not zk.exists("/config.lock"))
+        mount.sync()
+        assert os.listdir(mount.path) == os.listdir(new_mount("other").path)
+    else:
+        assert caller.wait() == 0
+        mount.sync()
+        assert zk.exists("/config.lock")
 
 
 def test_config_lock_is_removed_after_an_outage(tap, new_mount, zk):

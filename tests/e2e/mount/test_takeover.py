@@ -17,6 +17,7 @@ import pytest
 from harness import rawzk
 from harness.bench import BROKEN_LINE, DROPPED_SAVE, ZKFS
 from harness.large_tree import create_all
+from harness.latency import Relay
 from harness.mounts import Mount, forget_everything
 from harness.ports import free_port
 from harness.sasl import DIGEST, kazoo, section, server_of
@@ -306,6 +307,20 @@ def test_a_write_of_unknown_outcome_fails_and_is_not_repeated(bench, new_mount, 
     assert errno_of(os.write, file, b"more") == errno.EIO
     assert errno_of(os.close, file) == errno.EIO
     assert zk.get("/f")[0] == b"later"
+
+
+def test_install_does_not_notice_a_planned_handover(bench, server, new_mount):
+    """Its exclusive create takes the place of a deferred unlink, and waits for a read."""
+    with Relay(server.port, 0.01) as relay:
+        mount = new_mount(hosts=relay.hosts, options=PATIENT)
+        loop = bench.spawn(["sh", "-ec", f"until [ -e stop ]; do install -m 644 /etc/passwd {mount / 'f'}; echo saved; done"], "install")
+        for _ in range(6):
+            before = loop.log().count("saved")
+            wait_for(loop.log, lambda: loop.log().count("saved") > before + 1 or not loop.is_running())
+            replace(mount, "reload")
+        bench.path("stop").touch()
+        assert loop.wait() == 0, loop.log()
+        mount.unmount()
 
 
 def test_a_chmod_in_flight_reaches_other_mounts(new_mount, tap):
