@@ -104,7 +104,11 @@ static int raise_attrib(int dir_fd, const char *name)
     if (S_ISLNK(st.st_mode)) {
         return fchownat(dir_fd, name, st.st_uid, (gid_t)-1, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
     }
-    return fchmodat(dir_fd, name, st.st_mode & 07777, 0) == 0 ? 0 : -errno;
+    if (fchmodat(dir_fd, name, st.st_mode & 07777, 0) == 0) {
+        return 0;
+    }
+    /* An unprivileged daemon that does not own the file may still touch it. */
+    return errno == EPERM && utimensat(dir_fd, name, NULL, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
 }
 
 static int raise_in_dir(const struct mount_ref *ref, enum event_kind kind, int dir_fd,

@@ -502,40 +502,53 @@ static int change_attr(struct vnode *v, void *arg)
     return set_attr(v, &in);
 }
 
-int call_chmod(const char *path, mode_t mode)
-{
-    struct fuse_setattr_in in = { .valid = FATTR_MODE, .mode = mode };
-    return with_inode(SYS_fchmodat, path, change_attr, &in);
-}
-
 int call_chown(const char *path, uid_t uid)
 {
     struct fuse_setattr_in in = { .valid = FATTR_UID, .uid = uid };
     return with_inode(SYS_fchownat, path, change_attr, &in);
 }
 
-int call_set_mtime(const char *path, uint64_t seconds)
+static int set_attr_and_tell(long number, const char *path, struct fuse_setattr_in in,
+                             uint32_t mask)
 {
     const char *name;
     struct vnode *dir;
     struct vnode *v = NULL;
-    int rc = vnode_walk(enter(SYS_utimensat), path, &name, &dir);
+    int rc = vnode_walk(enter(number), path, &name, &dir);
     if (rc) {
         return rc;
     }
     rc = vnode_look_up(dir, name, 0, &v);
     if (rc == 0) {
-        rc = set_attr(v, &(struct fuse_setattr_in){ .valid = FATTR_MTIME, .mtime = seconds });
+        rc = set_attr(v, &in);
     }
     if (rc == 0) {
-        inotify_tell(dir, IN_MODIFY, name);
-        inotify_tell(v, IN_MODIFY, NULL);
+        inotify_tell(dir, mask, name);
+        inotify_tell(v, mask, NULL);
     }
     if (v) {
         vnode_unref(v);
     }
     vnode_unref(dir);
     return rc;
+}
+
+int call_chmod(const char *path, mode_t mode)
+{
+    struct fuse_setattr_in in = { .valid = FATTR_MODE, .mode = mode };
+    return with_inode(SYS_fchmodat, path, change_attr, &in);
+}
+
+int call_chmod_with_event(const char *path, mode_t mode)
+{
+    struct fuse_setattr_in in = { .valid = FATTR_MODE, .mode = mode };
+    return set_attr_and_tell(SYS_fchmodat, path, in, IN_ATTRIB);
+}
+
+int call_set_mtime(const char *path, uint64_t seconds)
+{
+    struct fuse_setattr_in in = { .valid = FATTR_MTIME, .mtime = seconds };
+    return set_attr_and_tell(SYS_utimensat, path, in, IN_MODIFY);
 }
 
 static int set_quiet(struct vnode *v, void *arg)

@@ -42,6 +42,8 @@ int call_rename(const char *from, const char *to);
 int call_symlink(const char *target, const char *path);
 ssize_t call_readlink(const char *path, char *out, size_t size);
 int call_chmod(const char *path, mode_t mode);
+/* As call_chmod of a file, but it also raises ATTRIB, and is not repeated after ESTALE. */
+int call_chmod_with_event(const char *path, mode_t mode);
 int call_chown(const char *path, uid_t uid);
 /* utimensat that omits the access time, which raises MODIFY. */
 int call_set_mtime(const char *path, uint64_t seconds);

@@ -84,6 +84,9 @@ static int raise_attrib(const char *path)
     if (rc) {
         return rc;
     }
+    if (S_ISREG(attr.mode)) {
+        return call_chmod_with_event(path, attr.mode & 07777);
+    }
     return S_ISLNK(attr.mode) ? call_chown(path, attr.uid) : call_chmod(path, attr.mode & 07777);
 }
 

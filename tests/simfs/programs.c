@@ -228,7 +228,7 @@ static void marker(int arg)
 /* Of files in the directory: all that can have changed them. */
 static bool is_change(const struct inotify_news *news)
 {
-    return news->mask & ~(uint32_t)(IN_OPEN | IN_CLOSE_NOWRITE);
+    return news->mask & ~(uint32_t)(IN_OPEN | IN_CLOSE_NOWRITE | IN_ATTRIB);
 }
 
 /* Whether the mount has to tell of files that the kernel does not know: not in a directory of more than are watched each, if there

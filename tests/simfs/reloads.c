@@ -21,6 +21,7 @@ static const char *const paths[MACHINES_MAX] = { "/reloads/0", "/reloads/1" };
 
 static struct config {
     bool is_read;      /* by the watcher, which otherwise calls stat */
+    bool is_throttled; /* its watcher, which otherwise hears only MODIFY */
     int saves;         /* that have truncated the file */
     int successes;     /* among these */
     bool has_failed;   /* the last one */
@@ -41,6 +42,7 @@ void reloads_begin(void)
     for (int i = 0; i < MACHINES_MAX; i++) {
         ensemble_create(paths[i], "x", 1, 0);
         configs[i].is_read = chance_one_in(2);
+        configs[i].is_throttled = !chance_one_in(3);
     }
 }
 
@@ -104,8 +106,11 @@ bool reloads_hear(const struct inotify_news *news)
         return false;
     }
     c->close_writes += news->is_of_helper && (news->mask & IN_CLOSE_WRITE);
+    if (!c->is_throttled) {
+        return news->mask & IN_MODIFY;
+    }
     bool is_dropped = c->loaded_saves == c->saves && timeline_now_us() < c->loaded_us + THROTTLE_US;
-    return (news->mask & IN_MODIFY) && !is_dropped;
+    return (news->mask & (IN_MODIFY | IN_ATTRIB)) && !is_dropped;
 }
 
 void reloads_check(void)

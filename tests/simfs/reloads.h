@@ -4,8 +4,9 @@
 
 /*
  * A configuration file for each machine, which only a program of that machine saves, and a watcher beside it that reloads the file.
- * The watcher drops an event that closely follows its last reload, as chokidar does. It must end on the stored value, whether
- * it reads the file or only calls stat. The mount must not repeat the CLOSE_WRITE of a save that has succeeded.
+ * One kind of watcher hears every MODIFY. The other also hears ATTRIB, but drops an event that closely follows its last reload, as
+ * chokidar does. Each must end on the stored value, whether it reads the file or only calls stat.
+ * The mount must not repeat the CLOSE_WRITE of a save that has succeeded.
  */
 #include <stdbool.h>
 

@@ -10,7 +10,7 @@ enum event_kind {
     EVENT_FILE_DELETED,   /* DELETE, and DELETE_SELF on the file */
     EVENT_DIR_CREATED,    /* CREATE,ISDIR */
     EVENT_DIR_DELETED,    /* DELETE,ISDIR, and DELETE_SELF on the directory */
-    EVENT_ATTRIB,         /* ATTRIB: the ACL changed */
+    EVENT_ATTRIB,         /* ATTRIB */
     EVENT_FILE_MOVED_IN,  /* MOVED_TO */
     EVENT_FILE_MOVED,     /* MOVED_FROM too, with the same cookie, and MOVE_SELF on the file */
     EVENT_LINK_CREATED,   /* CREATE */

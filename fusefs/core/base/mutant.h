@@ -20,7 +20,7 @@ enum mount_mutant {
     MUTANT_FAILED,  /* a write whose answer was lost is taken for refused */
     MUTANT_GONE,    /* a deleted file is opened after its last user has closed it */
     MUTANT_GRANTED, /* what an ACL grants is read only once */
-    MUTANT_LATE,    /* a program that saw the old state during a local save gets no late MODIFY */
+    MUTANT_LATE,    /* a program that saw the old state during a local save gets no late ATTRIB */
     MUTANT_LOCKED,  /* the kernel is told of a change with the lock held */
     MUTANT_LOOK,    /* what no watch tells of is never noticed */
     MUTANT_LOST,    /* a write whose answer was lost is taken for done */

@@ -122,9 +122,9 @@ static bool is_dirty(const struct handle *h)
     return h->draft.is_dirty;
 }
 
-/* A late MODIFY can itself make a watcher drop the events of the next save, so that save gets one too. Its pause is longer, to
+/* A late ATTRIB can itself make a watcher drop the events of the next save, so that save gets one too. Its pause is longer, to
  * outlast a periodic writer. It earns no third one, which would keep a loop running that rewrites its own file. */
-static bool plan_late_modify(struct late_modify *late, bool was_seen, int64_t began_ms,
+static bool plan_late_attrib(struct late_attrib *late, bool was_seen, int64_t began_ms,
                              int64_t now_ms)
 {
     bool is_pending = now_ms < late->due_ms;
@@ -148,13 +148,16 @@ void early_reader_notify(struct core *core, struct inode *inode, struct finished
     const struct cache *cache = &core->cache;
     struct inode_local_writes *local = inode_need_local(inode);
     bool was_seen = local->read_early || local->early_stat != 0;
-    /* A second CLOSE_WRITE would run a job twice, so it is raised only if the first one has come too early. */
+    /* With the same bytes, another event could restart a loop that rewrites its own file, for ever. */
+    bool is_changed = store.changes_bytes && inode->kind == INODE_FILE;
+    /* A second CLOSE_WRITE would run a job twice, so it is raised only if none is expected. */
     if (local->read_early) {
         cache->on_change(cache->owner, store.precedes_close ? CHANGE_STORED : CHANGE_DATA, inode);
+    } else if (was_seen && is_changed) {
+        cache->on_change(cache->owner, CHANGE_STORED, inode);
     }
-    /* With the same bytes, a late event would restart a loop that rewrites its own file, for ever. */
-    if (store.changes_bytes && inode->kind == INODE_FILE && !MUTANT(LATE) &&
-        plan_late_modify(&local->late, was_seen, store.began_ms, core->now.ms)) {
+    if (is_changed && !MUTANT(LATE) &&
+        plan_late_attrib(&local->late, was_seen, store.began_ms, core->now.ms)) {
         cache->on_change(cache->owner, CHANGE_STORED_LATE, inode);
     }
     bool is_still_early = was_seen && !store.changes_bytes &&

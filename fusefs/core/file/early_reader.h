@@ -7,7 +7,10 @@
  * bytes only once the ensemble has them. An early reader is a program that reads or stats the file in between.
  *
  * An open or a stat waits for a store in flight. It never waits for a draft, whose writer may be waiting for the reader. If a
- * program has seen the old state anyway, the mount raises MODIFY again after the store.
+ * program has seen the old state anyway, the mount raises MODIFY again at the store.
+ *
+ * Some libraries drop an event that closely follows another, so a late event follows. It is an ATTRIB, at which they also look at the
+ * file. A late MODIFY would restart a loop of `inotifywait -e modify` that has itself made the save, for ever.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,13 +36,13 @@ void early_reader_note_stat(struct inode *inode, pid_t thread);
 /* Records a write. Most programs stat their output before they write, which does not make them early readers. */
 void early_reader_note_write(struct inode *inode, pid_t thread);
 
-/* From a store to its late MODIFY. Watchers drop an event that closely follows another; chokidar does so for 50 ms. */
+/* From a store to its late ATTRIB. chokidar drops events for 50 ms. */
 enum { EARLY_READER_PAUSE_MS = 100 };
 
 struct finished_store {
     int64_t began_ms; /* monotonic */
     bool changes_bytes;
-    bool precedes_close; /* the kernel has yet to raise the writer's CLOSE_WRITE */
+    bool precedes_close; /* the writer's own CLOSE_WRITE is expected; not so for a log's lines */
 };
 
 /* Queues the events that the early readers of a successful store need. */

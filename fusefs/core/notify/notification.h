@@ -17,8 +17,8 @@ enum notification_type {
     NOTIFICATION_DELETED,
     NOTIFICATION_DATA,
     NOTIFICATION_ACL,
-    NOTIFICATION_MODIFY,      /* see file/early_reader.h */
-    NOTIFICATION_LATE_MODIFY, /* becomes NOTIFICATION_MODIFY at due_ms */
+    NOTIFICATION_MODIFY, /* see file/early_reader.h */
+    NOTIFICATION_LATE,   /* becomes NOTIFICATION_ACL, which raises ATTRIB, at due_ms */
 };
 
 /* What to deliver, according to the inode's state when delivery began. */
@@ -38,7 +38,7 @@ struct fs_notification {
     struct inode *inode; /* referenced */
     struct inode *dir;   /* referenced; NOTIFICATION_DELETED: that it was deleted from; else NULL */
     struct rename_end end; /* NOTIFICATION_CREATED, NOTIFICATION_DELETED and NOTIFICATION_DATA */
-    int64_t due_ms;        /* monotonic; NOTIFICATION_LATE_MODIFY */
+    int64_t due_ms;        /* monotonic; NOTIFICATION_LATE */
     struct task task;
     /* While it is delivered as the target of a rename, the notification of the source; else NULL. */
     struct fs_notification *source;

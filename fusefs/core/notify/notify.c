@@ -103,6 +103,13 @@ static void push_deleted(struct core *core, struct inode *inode)
     renames_add(core, &n->end, inode, CHANGE_DELETED);
 }
 
+static void push_once(struct core *core, enum notification_type type, struct inode *inode)
+{
+    if (!find_waiting(inode, type)) {
+        push(core, type, inode);
+    }
+}
+
 static void push_acl(struct core *core, struct inode *inode)
 {
     if (core->options->posix && notification_is_known(inode)) {
@@ -110,9 +117,7 @@ static void push_acl(struct core *core, struct inode *inode)
     } else {
         invalidation_add(core, inode, STALE_ATTR);
     }
-    if (!find_waiting(inode, NOTIFICATION_ACL)) {
-        push(core, NOTIFICATION_ACL, inode);
-    }
+    push_once(core, NOTIFICATION_ACL, inode);
 }
 
 /* Queues a change of a control file, if the kernel knows it. */
@@ -122,9 +127,7 @@ static void push_control_file(struct core *core, struct inode *file)
         return;
     }
     invalidation_add(core, file, STALE_DATA);
-    if (!find_waiting(file, NOTIFICATION_DATA)) {
-        push(core, NOTIFICATION_DATA, file);
-    }
+    push_once(core, NOTIFICATION_DATA, file);
 }
 
 /* Does the same for the file of that kind in the directory's control directory. */
@@ -158,17 +161,16 @@ static void push_data(struct core *core, struct inode *inode)
 
 static void push_modify(struct core *core, struct inode *inode)
 {
-    if (!find_waiting(inode, NOTIFICATION_MODIFY)) {
-        push(core, NOTIFICATION_MODIFY, inode);
-    }
+    invalidation_add(core, inode, STALE_DATA);
+    push_once(core, NOTIFICATION_MODIFY, inode);
 }
 
 /* A further save postpones the event, so that the last one follows a pause. */
-static void push_late_modify(struct core *core, struct inode *inode, int64_t due_ms)
+static void push_late_attrib(struct core *core, struct inode *inode, int64_t due_ms)
 {
-    struct fs_notification *n = find_waiting(inode, NOTIFICATION_LATE_MODIFY);
+    struct fs_notification *n = find_waiting(inode, NOTIFICATION_LATE);
     if (!n) {
-        n = push(core, NOTIFICATION_LATE_MODIFY, inode);
+        n = push(core, NOTIFICATION_LATE, inode);
     }
     n->due_ms = due_ms;
     list_remove(&n->link);
@@ -238,16 +240,15 @@ void notify_on_change(void *owner, enum change change, struct inode *inode)
         /* A watcher that has just read the empty file may drop the event of its contents. */
         if (inode->was_opened && inode->stat.version == 1 &&
             backups_was_just_created_empty(core, inode)) {
-            push_late_modify(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
+            push_late_attrib(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
         }
         push_data(core, inode);
         break;
     case CHANGE_STORED:
-        invalidation_add(core, inode, STALE_DATA);
         push_modify(core, inode);
         break;
     case CHANGE_STORED_LATE:
-        push_late_modify(core, inode, inode_local(inode)->late.due_ms);
+        push_late_attrib(core, inode, inode_local(inode)->late.due_ms);
         break;
     case CHANGE_ACL:
         push_acl(core, inode);
@@ -330,7 +331,7 @@ unsigned notify_undelivered(const struct inode *inode)
     static const unsigned bit_of[] = {
         [NOTIFICATION_CREATED] = UNDELIVERED_CREATE, [NOTIFICATION_DELETED] = UNDELIVERED_DELETE,
         [NOTIFICATION_DATA] = UNDELIVERED_DATA,      [NOTIFICATION_ACL] = UNDELIVERED_ACL,
-        [NOTIFICATION_MODIFY] = UNDELIVERED_MODIFY,  [NOTIFICATION_LATE_MODIFY] = UNDELIVERED_MODIFY
+        [NOTIFICATION_MODIFY] = UNDELIVERED_MODIFY,  [NOTIFICATION_LATE] = UNDELIVERED_MODIFY
     };
     unsigned bits = 0;
     for (const struct fs_notification *n = inode->events; n; n = n->next) {
@@ -364,8 +365,8 @@ void notify_resume(struct core *core, struct inode *inode, unsigned undelivered)
         (inode_is_control(inode) ? push_control_file : push_data)(core, inode);
     }
     if (undelivered & UNDELIVERED_MODIFY) {
-        invalidation_add(core, inode, STALE_DATA);
-        push_late_modify(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
+        push_modify(core, inode);
+        push_late_attrib(core, inode, core->now.ms + EARLY_READER_PAUSE_MS);
     }
     if (undelivered & UNDELIVERED_ACL) {
         push_acl(core, inode);
@@ -423,7 +424,7 @@ static void queue_late_events(struct core *core)
     while (late_due_ms(core) <= core->now.ms) {
         struct fs_notification *n =
             list_entry(list_take_front(&core->notifications->late), struct fs_notification, link);
-        push_modify(core, n->inode);
+        push_once(core, NOTIFICATION_ACL, n->inode);
         notification_finish(core, n);
     }
 }

@@ -109,7 +109,7 @@ def test_backup_that_is_removed_at_once_is_no_evidence(bench, far, tap, mount, z
     assert kinds == [[event, *CREATED], ["DELETE", *CREATED], ["DELETE"]]
 
 
-def test_reader_of_a_copy_that_is_still_empty_gets_a_late_modify(mount, zk):
+def test_reader_of_a_copy_that_is_still_empty_gets_a_late_attrib(mount, zk):
     """As cp -b creates the new file. The window is short, so a slow machine needs several attempts."""
     watcher = mount.watch("", events=["close_write"])
     names = map(str, itertools.count())
@@ -121,10 +121,10 @@ def test_reader_of_a_copy_that_is_still_empty_gets_a_late_modify(mount, zk):
         look(name)
         zk.set(f"/{name}", b"new")
         mount.sync()
-        return mount.stats()['zkfs_events_raised_total{kind="file_modified"}']
+        return mount.stats()['zkfs_events_raised_total{kind="attrib"}']
 
     assert copy(lambda name: None) == 0
-    wait_for("a late MODIFY", lambda: copy(mount.read))
+    wait_for("a late ATTRIB", lambda: copy(mount.read))
 
 
 @pytest.mark.settings("host", "pid-namespace")

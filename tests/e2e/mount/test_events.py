@@ -249,7 +249,7 @@ def test_local_changes_are_not_announced_twice(bench, zk, new_mount):
     mount = new_mount()
     watcher = mount.watch("d", events=["create", "delete", "modify", "close_write", "move"])
     for value in (b"one", b"two"):
-        # Python's open calls fstat, which earns an unknown caller a late MODIFY.
+        # Python's open calls fstat, which earns an unknown caller another MODIFY.
         fd = os.open(mount / "d/f", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
         os.write(fd, value)
         os.close(fd)

@@ -47,15 +47,22 @@ def modifies_after_the_store(mount, file):
 
 
 @pytest.mark.settings
-@pytest.mark.parametrize("look, events", [("stat", 1), ("read", 2)])
-def test_early_reader_gets_another_modify_and_no_job_runs_twice(mount, look, events):
-    """It looks before the write, whose event a watcher may drop."""
-    jobs = mount.watch("d", events=["open", "close_write"])
+@pytest.mark.parametrize("look", LOOKS)
+def test_early_reader_gets_another_modify_and_no_job_runs_twice(mount, look):
+    """It looks before the write, whose event a watcher may drop. A second MODIFY would restart the loop that has made the save."""
+    jobs = mount.watch("d", events=["open", "close_write", "attrib"])
     with open(mount / "d/f", "wb", buffering=0) as file:
         in_another_thread(LOOKS[look], mount / "d/f")
         file.write(b"new")
-    assert 1 <= bare_modifies(mount) <= events
-    assert len(jobs.of("d/f", "CLOSE_WRITE")) == 1
+    assert bare_modifies(mount) == 1
+    assert len(jobs.of("d/f", "CLOSE_WRITE")) == len(jobs.of("d/f", "ATTRIB")) == 1
+
+
+@pytest.mark.parametrize("look", ["ls -l", "cat *"])
+def test_loop_that_generates_a_file_in_its_watched_directory_comes_to_rest(bench, mount, look):
+    generate = f"{{ date +%N; {look} | wc; }} > f; sleep 0.03"
+    loop = f"for _ in $(seq 20); do {generate}; inotifywait -qq -t 1 -e modify . || exit $?; done"
+    assert bench.run(["sh", "-c", loop], cwd=mount / "d", check=False).returncode == 2
 
 
 @pytest.mark.parametrize("how", HOW)
@@ -115,6 +122,12 @@ def test_close_write_is_repeated_for_a_store_after_the_last_close(bench, mount):
     script = 'exec 3> "$F"; (read -r _ < go; echo new >&3; cat "$F") & exec 3>&-; echo > go; wait'
     assert bench.sh(script, cwd=bench.folder, env={"F": str(mount / "d/f")}) == "old"
     jobs.wait("d/f", "CLOSE_WRITE", count=2)
+
+
+def test_lines_of_an_open_log_raise_close_write_after_an_early_read(mount):
+    jobs = mount.watch("d", events=["open", "close_write"])
+    with open(mount / "d/f", "ab", buffering=0) as log:
+        wait_for("a line is read early", lambda: log.write(b"line\n") and in_another_thread(mount.read, "d/f") and jobs.of("d/f", "CLOSE_WRITE"))
 
 
 @pytest.mark.parametrize("save", ["sed -i s/^/+/ f", "echo new > f.tmp && mv f.tmp f", "install /etc/passwd f", "cp --backup=t /etc/passwd f"])

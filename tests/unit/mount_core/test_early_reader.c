@@ -37,15 +37,15 @@ static void save(const char *text, bool is_seen)
     assert_int_equal(close_file(&f), 0);
 }
 
-/* Returns the number of bare MODIFY events that are raised within that time. */
+/* Returns the number of ATTRIB events that are raised within that time. */
 static uint64_t events_within(int64_t ms)
 {
-    uint64_t before = core->stats.events[EVENT_FILE_MODIFIED];
+    uint64_t before = core->stats.events[EVENT_ATTRIB];
     now_ms += ms;
     while (notify_due_ms(core) <= now_ms) {
         run_notifier((struct mount_event){ .kind = MOUNT_ON_NOTIFY });
     }
-    return core->stats.events[EVENT_FILE_MODIFIED] - before;
+    return core->stats.events[EVENT_ATTRIB] - before;
 }
 
 static void test_open_waits_for_the_store_in_flight(void **state)
@@ -78,17 +78,19 @@ static void test_stat_waits_only_for_a_young_store(void **state)
     serve_all();
 }
 
-static void test_late_modify_follows_the_last_of_several_saves(void **state)
+static void test_late_attrib_follows_the_last_of_several_saves(void **state)
 {
     (void)state;
     save("1", true);
     assert_int_equal(events_within(EARLY_READER_PAUSE_MS - 1), 0);
     save("2", false);
     assert_int_equal(events_within(EARLY_READER_PAUSE_MS - 1), 0);
+    assert_int_equal(core->stats.events[EVENT_FILE_MODIFIED], 1);
     assert_int_equal(events_within(1), 1);
+    assert_int_equal(core->stats.events[EVENT_FILE_MODIFIED], 1);
 }
 
-static void test_only_one_save_after_a_late_modify_earns_another(void **state)
+static void test_only_one_save_after_a_late_attrib_earns_another(void **state)
 {
     (void)state;
     save("1", true);
@@ -100,7 +102,7 @@ static void test_only_one_save_after_a_late_modify_earns_another(void **state)
     assert_int_equal(events_within(1000), 0);
 }
 
-static void test_successor_raises_the_late_modify(void **state)
+static void test_successor_raises_the_late_attrib(void **state)
 {
     (void)state;
     save("1", true);
@@ -116,9 +118,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_open_waits_for_the_store_in_flight),
         TEST(test_stat_waits_only_for_a_young_store),
-        TEST(test_late_modify_follows_the_last_of_several_saves),
-        TEST(test_only_one_save_after_a_late_modify_earns_another),
-        TEST(test_successor_raises_the_late_modify),
+        TEST(test_late_attrib_follows_the_last_of_several_saves),
+        TEST(test_only_one_save_after_a_late_attrib_earns_another),
+        TEST(test_successor_raises_the_late_attrib),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
