@@ -4,6 +4,7 @@
 #include "common/list.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -12,6 +13,8 @@
 enum { SEARCHED_MAX = 64 };
 /* One for the new file, and one for its value. */
 enum { AWAITS_MAX = 2 };
+/* Each wait delays all queued events by a round trip, so a longer queue does without that evidence. */
+enum { DELAYED_EVENTS_MAX = 128 };
 
 void renames_init(struct renames *all)
 {
@@ -78,7 +81,8 @@ int64_t renames_wait_ms(const struct core *core, const struct rename_end *e)
 
 bool renames_await_backup(struct core *core, struct rename_end *e)
 {
-    bool is_open = e->inode && e->change == CHANGE_DELETED && e->awaits < AWAITS_MAX;
+    bool is_open = e->inode && e->change == CHANGE_DELETED && e->awaits < AWAITS_MAX &&
+                   core->notifications->count <= DELAYED_EVENTS_MAX;
     if (!is_open || renames_find_other(core, e) || !backups_prepare(core, e)) {
         return false;
     }

@@ -6,6 +6,7 @@ import os
 
 import pytest
 
+from harness import rawzk as z
 from harness.takeover import PATIENT
 from harness.waiting import wait_for
 
@@ -61,6 +62,17 @@ def test_bytes_are_the_evidence_on_a_busy_ensemble(far, tap, mount, zk):
         zk.create("/unrelated")
         mount.write("d/f", b"new")
     assert directory.kinds("d/f") == ["MOVED_FROM", *CREATED]
+
+
+def test_many_saves_do_not_delay_events_by_a_round_trip_each(bench, far, tap, mount):
+    bench.sh("for n in $(seq 1000 1299); do echo $n > $n; done", cwd=mount / "d")
+    far.sync()
+    bench.sh(f"cat {far.path}/d/*")
+    directory = far.watch("d", events=EVENTS)
+    with unseen(far, tap):
+        bench.sh("sed -i.bak s/^/+/ 1*", cwd=mount / "d")
+    assert directory.kinds("d/1000") == directory.kinds("d/1299") == ["MOVED_FROM", *CREATED]
+    assert sum(op == z.GET_DATA and path.endswith(".bak") for op, path in tap.asked) < 150
 
 
 def test_delete_waits_for_the_new_file_if_the_old_backup_was_deleted_first(far, tap, mount, zk):
