@@ -270,7 +270,8 @@ static void test_local_readers_get_a_new_file_from_memory(void **state)
     call_on(OP_READ, ino, reader, NULL);
     answer_reads(&stored, "text");
     assert_int_equal(replied.number, 4);
-    assert_int_equal(count_events(EVENT_FILE_MODIFIED), 2); /* at once, and late */
+    assert_int_equal(count_events(EVENT_FILE_MODIFIED), 1);
+    assert_int_equal(core->stats.events[EVENT_ATTRIB], 1);
     assert_int_equal(core->stats.events[EVENT_FILE_CHANGED], 0);
 }
 
