@@ -277,11 +277,6 @@ void signals_share_keyboard(int number)
     }
 }
 
-void signals_forget_keyboard(void)
-{
-    has_keyboard_interrupt = 0;
-}
-
 void signals_die_of_interrupt(int status)
 {
     bool has_caller_in_group = getpgrp() != getpid();

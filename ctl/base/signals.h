@@ -55,9 +55,6 @@ void signals_take_hangup_for_reload(void);
 /* Sends the caller's process group the signal (0: none) that the keyboard sent while a command had the terminal. */
 void signals_share_keyboard(int number);
 
-/* Forgets a ^C that the command has handled. */
-void signals_forget_keyboard(void);
-
 /* Dies of SIGINT if the exit status stands for SIGINT, or if a calling script got ^C too: bash goes on after a normal exit. */
 void signals_die_of_interrupt(int status);
 

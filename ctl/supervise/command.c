@@ -339,7 +339,6 @@ static void pass_stop(struct command *c, int number)
         c->stopped_ms = clock_boot_ms();
     }
     c->stop_signal = number;
-    c->handled_ms = signals_after(INTERRUPT_MS);
 }
 
 void command_signal(struct command *c, int number)
@@ -507,7 +506,6 @@ struct command_result command_finish(struct command *c)
     pgroups_fini(&c->groups);
     child_release(&c->child);
     if (is_main(c) && c->child.status == 0 && c->handled_ms && c->exited_ms >= c->handled_ms) {
-        c->result.has_handled_interrupt = true;
         c->result.keyboard_signal = 0;
     }
     c->result.status = c->child.status;

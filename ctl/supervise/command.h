@@ -41,8 +41,6 @@ struct command_result {
     int status; /* like a shell's $?; CHILD_RUNNING if the wait was given up before the command ended */
     enum ending_cause cause;
     int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    /* The command has worked on after its last ^C or stop signal, and succeeded. */
-    bool has_handled_interrupt;
     bool was_denied;           /* a process could not be signalled; a message has said so */
     bool has_survivor;         /* the wait was given up, and a process still runs */
 };
@@ -68,7 +66,7 @@ struct command {
     bool wants_terminal; /* stopped until zkfsctl is in the foreground */
     struct command_spread spread;
     int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */
-    int64_t handled_ms;           /* from when a success means has_handled_interrupt; 0: never */
+    int64_t handled_ms;           /* from when a success means that it has handled ^C; 0: never */
     int64_t exited_ms;            /* 0: still running */
     int64_t gather_ms;            /* when to gather a foreground command's groups again */
     int64_t resumed_ms;           /* the last SIGCONT after a stop for the terminal */

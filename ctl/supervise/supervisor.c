@@ -242,9 +242,6 @@ int supervisor_run(const struct supervisor_job *job, struct supervisor_result *r
         *result = conclude(job, &last);
         child_wait(&supervisor, CTL_NEVER);
         child_release(&supervisor);
-        if (last.result.has_handled_interrupt && !job->outlasts_stop) {
-            signals_forget_keyboard();
-        }
         signals_share_keyboard(last.result.keyboard_signal);
     }
     signals_allow_suspension();

@@ -379,13 +379,14 @@ def test_standby_of_a_unit_outlasts_a_reload(ctl, mount, zk, held, number, statu
 
 
 @pytest.mark.parametrize("verb, prompt, seconds", [*((verb, "read a;", 2) for verb in VERBS), pytest.param("lock", "", 7, marks=pytest.mark.slow)])
-def test_script_goes_on_after_an_interrupt_that_the_command_has_outlasted(bench, ctl, mount, verb, prompt, seconds):
+def test_script_goes_on_only_after_an_interrupt_that_a_console_has_outlasted(bench, ctl, mount, verb, prompt, seconds):
+    """Any other command may only be shutting down slowly."""
     job = f'trap "go=1" INT; {prompt} echo $$ >pid; until [ "$go" ]; do sleep 0.02; done; sleep {seconds}'
     terminal = Terminal(bench, ["bash", "-c", f"{line(verb, mount)} sh -c '{job}'; touch went-on"])
     terminal.press("yes\n")
     await_pid(ctl)
     terminal.press(CTRL_C)
-    assert terminal.end() == 0 and bench.path("went-on").exists()
+    assert (terminal.end(), bench.path("went-on").exists()) == ((0, True) if prompt else (-signal.SIGINT, False))
 
 
 @pytest.mark.parametrize("verb", [["lock"], ["consume", "--until-empty"]], ids=lambda verb: verb[0])
