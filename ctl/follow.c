@@ -191,6 +191,13 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
     if (err || outcome.state == REPORT_PENDING || may_repeat) {
         return conclude(f, err, "take a turn in", f->o->group);
     }
+    /* One host's slow start must not keep the others from starting. */
+    if (apply_is_prestart(f->o) && report_may_be_starting(&outcome)) {
+        if (apply_has_nothing(&f->apply)) {
+            return FOLLOW_ON_ALONE; /* a turn would end the hold */
+        }
+        f->apply.has_yielded = true;
+    }
     buf_append_str(cause, outcome.message);
     return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
 }
@@ -206,7 +213,9 @@ static enum follow_event review_hold(struct follower *f)
 
 static enum follow_event find_outdated_turn(struct follower *f)
 {
-    int err = f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version) : -ENOENT;
+    bool is_up = f->sm.outcome == FOLLOW_APPLIED && !apply_is_prestart(f->o);
+    int err =
+        f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version, is_up) : -ENOENT;
     return err == -ENOENT ? FOLLOW_ON_NONE : conclude(f, err, "read", f->group.turns);
 }
 
@@ -238,7 +247,10 @@ static enum follow_event report(struct follower *f)
 {
     enum follow_verdict verdict = follow_verdict(&f->sm);
     group_release_turn(&f->group);
-    apply_note_rejection(&f->apply, verdict == FOLLOW_VERDICT_REJECTED ? &f->source : NULL);
+    /* If the previous file has failed too, the service is down, and its start may try the version. A group holds it anyway. */
+    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.loaded == 0 && !f->o->group;
+    apply_note_rejection(&f->apply,
+                         verdict == FOLLOW_VERDICT_REJECTED && !is_down ? &f->source : NULL);
     apply_discard(&f->apply);
     if (verdict != FOLLOW_VERDICT_INSTALLED) {
         /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
@@ -281,7 +293,8 @@ static enum follow_event await_change(struct follower *f, int64_t deadline_ms)
 
 static enum follow_event idle(struct follower *f)
 {
-    if (f->sm.outcome != FOLLOW_FAILED || f->apply.service != APPLY_SERVICE_STARTING) {
+    bool is_halted = f->sm.outcome == FOLLOW_FAILED || f->sm.outcome == FOLLOW_HELD;
+    if (!is_halted || f->apply.service != APPLY_SERVICE_STARTING) {
         return await_change(f, CTL_NEVER);
     }
     return apply_probe_service(&f->apply) ? FOLLOW_ON_HANGUP

@@ -71,6 +71,7 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
         ON_NO_CANDIDATE, ON_STOP },
     [FOLLOW_CHECK_TURNS] = {
         [FOLLOW_ON_OK]         = { FOLLOW_ANNOUNCE, FOLLOW_RUNNING },
+        [FOLLOW_ON_ALONE]      = { FOLLOW_CONFIRM },
         [FOLLOW_ON_HELD]       = { FOLLOW_FIND_OUTDATED, FOLLOW_HELD },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_FIND_OUTDATED, FOLLOW_FAILED },
         ON_ERROR, ON_STOP },

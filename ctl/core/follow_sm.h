@@ -30,7 +30,7 @@ enum follow_state {
     FOLLOW_CONFIRM,      /* makes sure that the source came from a server, not a disk cache: OK */
     FOLLOW_READ_IN_TURN, /* as READ */
     FOLLOW_PREPARE_IN_TURN, /* as PREPARE; the host keeps its turn, so a busy source starves none */
-    FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, or REJECTED for its own turn */
+    FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, REJECTED for its own turn, or ALONE to bypass a hold */
     FOLLOW_REVIEW_HOLD, /* applies report_still_holds, without a lock: SAME, NONE */
     FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
     FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */

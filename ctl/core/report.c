@@ -107,6 +107,11 @@ void report_parse(struct report *r, const void *bytes, size_t len)
     free(text);
 }
 
+bool report_may_be_starting(const struct report *r)
+{
+    return strstr(r->message, REPORT_MAY_BE_STARTING) != NULL;
+}
+
 bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
                           struct report *outcome)
 {
@@ -117,7 +122,8 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
     } else if (is_same && turn->state == REPORT_FAILED && is_own) {
         report_set(outcome, REPORT_FAILED, "%s", turn->message);
     } else if (is_same && turn->state == REPORT_FAILED) {
-        report_set(outcome, REPORT_HELD, "this version failed on %s", turn->host);
+        report_set(outcome, REPORT_HELD, "this version failed on %s%s", turn->host,
+                   report_may_be_starting(turn) ? ", where " REPORT_MAY_BE_STARTING : "");
     } else if (is_same && turn->state == REPORT_RUNNING && is_vacant) {
         report_set(outcome, is_own ? REPORT_FAILED : REPORT_HELD, "%s did not finish its turn",
                    turn->host);

@@ -23,6 +23,9 @@
 
 enum { REPORT_VERSION_BYTES = 48, REPORT_PROCESS_BYTES = 80, REPORT_MESSAGE_BYTES = 2048 };
 
+/* Part of the message of a failure that may end by itself, and of the holds that it causes. */
+#define REPORT_MAY_BE_STARTING "the service may still be starting"
+
 enum report_state {
     REPORT_NONE,    /* the file is empty */
     REPORT_UNKNOWN, /* the file is malformed, or of a later release */
@@ -51,6 +54,8 @@ void report_set(struct report *r, enum report_state state, const char *format, .
 
 void report_format(const struct report *r, struct buf *out);
 void report_parse(struct report *r, const void *bytes, size_t len);
+
+bool report_may_be_starting(const struct report *r);
 
 /* Whether a turn's file forbids the version; if so, outcome is set to REPORT_HELD with the reason, or to REPORT_FAILED if the
  * turn was its own host's. is_vacant: no host holds the

@@ -303,8 +303,7 @@ static void begin_reload(struct apply *a)
 static bool verify_provisional(struct apply *a, struct buf *cause)
 {
     if (a->o->verify && !run(a, "verify", a->o->verify, a->value, NULL, cause)) {
-        buf_append_str(cause,
-                       "\nthe file of --once stays, since the service may still be starting");
+        buf_append_str(cause, "\nthe file of --once stays, since " REPORT_MAY_BE_STARTING);
         a->service = APPLY_SERVICE_STARTING;
         return false;
     }
@@ -369,8 +368,7 @@ static enum follow_event finish_provisional(struct apply *a, struct monitor *m)
         target_clear_directory(&a->target);
         begin_reload(a);
     }
-    /* A late service takes a turn again, which ends the hold of its earlier failure. */
-    return a->service == APPLY_SERVICE_LATE ? FOLLOW_ON_OK : await_verification(a, m);
+    return await_verification(a, m);
 }
 
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
@@ -431,13 +429,16 @@ static int compare(const struct content_entry *e, const char *path)
     return err;
 }
 
-/* A file that the reload has changed is the service's own, and is not inspected. */
-static void note_rewritten_files(struct apply *a)
+/* A file that the reload has changed is the service's own, and is not inspected. Only the reload itself may remove one. */
+static void note_rewritten_files(struct apply *a, bool may_be_removed)
 {
     for (size_t i = 0; i < a->installed.count && (a->o->command || a->o->verify); i++) {
         struct content_entry *e = &a->installed.entries[i];
         char *path = xasprintf("%s%s", a->target.path, e->path);
-        e->is_rewritten = compare(e, path) != 0;
+        int err = compare(e, path);
+        if (err != -ENOENT || may_be_removed) {
+            e->is_rewritten = err != 0;
+        }
         free(path);
     }
 }
@@ -463,7 +464,7 @@ static bool reload(struct apply *a, const struct content *value, struct buf *cau
     }
     if (o->to) {
         confirm(a);
-        note_rewritten_files(a);
+        note_rewritten_files(a, true);
         a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
@@ -513,6 +514,9 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
     if (a->o->to) {
         if (is_provisional(a->o)) {
             target_mark_provisional(&a->target, a->o->group != NULL);
+        }
+        if (a->o->command || a->o->verify) {
+            target_mark_unverified(&a->target);
         }
         int err = target_install(&a->target);
         if (err) {
@@ -586,7 +590,7 @@ void apply_settle(struct apply *a)
 {
     if (clock_boot_ms() < a->settled_ms) {
         signals_sleep(a->settled_ms);
-        note_rewritten_files(a);
+        note_rewritten_files(a, false);
     }
 }
 

@@ -35,7 +35,7 @@ struct apply {
     int64_t started_ms;          /* of the follower, and presumably of its service */
     int64_t settled_ms;          /* for apply_settle */
     bool only_verifies;          /* the value is installed already, provisionally (target.h) */
-    bool has_yielded;            /* --once has left the target to a running follower */
+    bool has_yielded;            /* --once has left the target to a follower */
     int reloading, rejection;    /* descriptors of notice.h; negative: none */
     enum apply_service service;
 };

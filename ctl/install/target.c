@@ -26,6 +26,8 @@
 /* ---- names ------------------------------------------------------------------------------------------------------------- */
 
 static const char prefix[] = ".zkfsctl-";
+static const char provisional_attribute[] = "user.zkfsctl.once";
+static const char unverified_attribute[] = "user.zkfsctl.unverified";
 
 static char *sibling(const struct target *t, const char *role, const char *suffix)
 {
@@ -42,6 +44,24 @@ static bool exists(const char *path)
 {
     struct stat st;
     return lstat(path, &st) == 0;
+}
+
+static bool has_attribute(const char *path, const char *name)
+{
+    return getxattr(path, name, NULL, 0) > 0;
+}
+
+/* The owner too needs write permission for an attribute. */
+static bool change_attribute(const char *path, const char *name, bool is_set)
+{
+    struct stat st;
+    bool is_read_only = geteuid() != 0 && stat(path, &st) == 0 && !(st.st_mode & S_IWUSR) &&
+                        chmod(path, st.st_mode | S_IWUSR) == 0;
+    int result = is_set ? setxattr(path, name, "1", 1, 0) : removexattr(path, name);
+    if (is_read_only) {
+        chmod(path, st.st_mode);
+    }
+    return result == 0;
 }
 
 /* The letter of the copy that the link names; 0 if zkfsctl has not made the link. */
@@ -129,7 +149,7 @@ bool target_has(const struct target *t, const struct content *c, struct content 
     if (content_read(&local, t->path) != 0 || !content_equals(&local, c) ||
         (t->access->mode < 0 && content_is_wider(&local, c)) ||
         !copy_has_access(c, t->path, t->access) || exists(t->unverified) ||
-        exists(t->unverified_beside)) {
+        exists(t->unverified_beside) || has_attribute(t->path, unverified_attribute)) {
         content_free(&local);
         return false;
     }
@@ -522,6 +542,14 @@ static int replace(struct target *t)
     return err == -EXDEV || err == -EBUSY ? -CTL_EMOUNTPOINT : err;
 }
 
+void target_mark_unverified(struct target *t)
+{
+    zk_assert(t->staged);
+    if (!is_work_beside(t)) {
+        (void)change_attribute(t->staged, unverified_attribute, true);
+    }
+}
+
 int target_install(struct target *t)
 {
     zk_assert(t->staged);
@@ -562,43 +590,31 @@ void target_confirm(struct target *t)
     unlink(t->previous);
     unlink(t->unverified);
     unlink(t->unverified_beside);
+    if (has_attribute(t->path, unverified_attribute)) {
+        (void)change_attribute(t->path, unverified_attribute, false);
+    }
     discard_unused_copies(t, true);
 }
 
 /* ---- provisional installs ---------------------------------------------------------------------------------------------- */
 
-static const char provisional_attribute[] = "user.zkfsctl.once";
-
-/* The owner too needs write permission for an attribute. */
-static bool change_attribute(const char *path, bool is_set)
-{
-    struct stat st;
-    bool is_read_only = geteuid() != 0 && stat(path, &st) == 0 && !(st.st_mode & S_IWUSR) &&
-                        chmod(path, st.st_mode | S_IWUSR) == 0;
-    int result = is_set ? setxattr(path, provisional_attribute, "1", 1, 0)
-                        : removexattr(path, provisional_attribute);
-    if (is_read_only) {
-        chmod(path, st.st_mode);
-    }
-    return result == 0;
-}
-
 void target_mark_provisional(struct target *t, bool may_add_file)
 {
     zk_assert(t->staged);
-    if (!change_attribute(t->staged, true) && may_add_file) {
+    if (!change_attribute(t->staged, provisional_attribute, true) && may_add_file) {
         (void)create_marker(t->provisional);
     }
 }
 
 bool target_is_provisional(const struct target *t)
 {
-    return getxattr(t->path, provisional_attribute, NULL, 0) > 0 || exists(t->provisional);
+    return has_attribute(t->path, provisional_attribute) || exists(t->provisional);
 }
 
 void target_unmark_provisional(struct target *t)
 {
     if (target_is_provisional(t) && unlink(t->provisional) != 0) {
-        (void)change_attribute(t->path, false); /* on failure, each start verifies the target */
+        /* On failure, each start verifies the target. */
+        (void)change_attribute(t->path, provisional_attribute, false);
     }
 }

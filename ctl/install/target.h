@@ -69,6 +69,8 @@ int target_stage(struct target *t, const struct content *c);
 int target_show(struct target *t, char **path);
 /* Moves the candidate back, with any changes by the check. */
 int target_hide(struct target *t, char *take_path);
+/* Marks the candidate itself until target_confirm, if a start in another sandbox might not find the working directory. */
+void target_mark_unverified(struct target *t);
 /* Renames the candidate into place. */
 int target_install(struct target *t);
 /* Renames the previous file back: -ENOENT if there was none. */

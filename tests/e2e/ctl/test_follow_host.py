@@ -87,13 +87,14 @@ def test_file_that_the_reload_rewrites_is_applied(bench, ctl, mount, name):
         await_log(follower, "other was changed on this host")
 
 
-def test_file_that_is_rewritten_while_the_reload_settles_is_applied(bench, ctl, mount):
+@pytest.mark.parametrize("change, outcome", [("echo state >>conf", "applied"), ("rm conf", "was removed")])
+def test_file_may_be_rewritten_but_not_removed_while_the_reload_settles(bench, ctl, mount, change, outcome):
     mount.write("conf", b"one\n")
     follower = ctl.start("follow", mount / "conf", "--to", "conf", "--group", mount / "group", "--settle", "1h", "--", "true")
     wait_for("its turn has ended", lambda: b"applied" in mount.read("group/turns/1"), ignoring=[FileNotFoundError])
-    bench.sh("echo state >>conf")
+    bench.sh(change)
     assert holds_for(0.3, lambda: "failed" not in follower.log())
-    assert follower.terminate() == 0 and "applied" in follower.log()
+    assert follower.terminate() == 0 and outcome in follower.log()
 
 
 @pytest.mark.parametrize("mask, more", [("022", ""), ("027", ""), ("022", "--mode 640")])

@@ -2,6 +2,7 @@
 """follow --once before a service's start, beside the service's follower."""
 import os
 import shutil
+import signal
 from pathlib import Path
 
 import pytest
@@ -82,10 +83,42 @@ def test_slow_service_is_not_reloaded_and_ends_its_hold_when_it_is_up(bench, ctl
     assert (near_state_dir / "conf").read_text() == "good"
     other = ctl.start(*words, "--to", "other", "--name", "other", "--", "true")
     await_log(other, "held")
+    bench.path("used").write_text("old")
+    for name, text in ("fresh", "good"), ("used", "old"):  # their services can start
+        assert ctl.run(*words, "--to", name, "--name", name, "--once").returncode == 0
+        assert bench.path(name).read_text() == text
     bench.path("up").touch()
     await_log(follower, "applied")
     await_log(other, "applied")
     assert not bench.path("reloaded").exists()
+
+
+@pytest.mark.slow
+def test_hold_of_a_slow_start_ends_after_a_restart_and_spares_a_host_that_is_up(bench, ctl, mount):
+    def follow(name):
+        return ctl.start(*words, "--to", name, "--name", name, "--verify", f"[ -e {name}.up ]", "--", "true")
+
+    mount.write("conf", b"good")
+    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
+    assert [ctl.run(*words, "--to", name, "--name", name, "--once").returncode for name in "ab"] == [0, 0]
+    first = follow("a")
+    await_log(first, "failed: verify")
+    second = follow("b")
+    await_log(second, "held")
+    bench.path("b.up").touch()
+    await_log(second, "applied")
+    first.terminate()
+    bench.sh("touch a.up c.up")
+    for name in "ac":
+        await_log(follow(name), "applied")
+
+
+def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_start(bench, ctl, mount):
+    bench.path("conf").write_text("old")
+    mount.write("conf", b"new")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    await_log(ctl.start(*words, *FAST, "--", "false"), "restored, but")
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
 
 
 def test_superseded_version_of_once_is_not_reloaded(bench, ctl, mount):
@@ -97,6 +130,20 @@ def test_superseded_version_of_once_is_not_reloaded(bench, ctl, mount):
     mount.write("conf", b"good\n")
     await_log(follower, "applied")
     assert ctl.lines("reloads") == ["good"]
+
+
+@pytest.mark.parametrize("reload", [[], ["--", "grep", "good"]], ids=["prestart", "reload"])
+def test_interrupted_install_is_not_called_applied_in_a_sandbox(bench, ctl, mount, near_state_dir, reload):
+    """The bind mount, as of ReadWritePaths=, keeps the working directory from being moved back."""
+    target = near_state_dir / "conf"
+    target.write_text("good")
+    mount.write("conf", b"harm")
+    words = ["follow", mount / "conf", "--to", target, "--once", *([] if reload else ["--group", mount / "group"])]
+    assert ctl.run(*words, "--", "sh", "-c", "kill -9 $PPID").returncode == -signal.SIGKILL
+    sandbox = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" "$0" && exec "$@"', near_state_dir]
+    assert bench.run([*sandbox, ZKFSCTL, *words, *reload], check=False).returncode == 1
+    assert ctl.run(*words, "--", "grep", "good").returncode == 1
+    assert (target.read_text(), os.listxattr(target), os.listdir(near_state_dir)) == ("good", [], ["conf"])
 
 
 def test_followers_exclude_each_other_while_the_working_directory_is_away(bench, ctl, mount, near_state_dir):

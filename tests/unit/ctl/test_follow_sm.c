@@ -569,8 +569,9 @@ static void test_bad_value_is_bounded_and_good_one_reaches_all(void **state)
     for (uint64_t seed = 1; seed <= (seeds ? strtoull(seeds, NULL, 10) : 1000); seed++) {
         run(seed);
     }
-    /* The model has a group, and no second follower of a path. */
+    /* The model has a group, no --once, and no second follower of a path. */
     is_reached[FOLLOW_TAKE_TURN][FOLLOW_ON_ALONE] = true;
+    is_reached[FOLLOW_CHECK_TURNS][FOLLOW_ON_ALONE] = true;
     is_reached[FOLLOW_RECOVER][FOLLOW_ON_ERROR] = true;
     for (struct follow f = { .state = FOLLOW_RECOVER }; f.state < FOLLOW_DONE; f.state++) {
         for (int event = 0; event < FOLLOW_EVENT_COUNT && f.state != FOLLOW_CONFIRM; event++) {
@@ -600,11 +601,26 @@ static void test_follower_without_a_group_confirms_its_source_and_has_no_turn(vo
     assert_int_equal(f.turn.state, REPORT_NONE);
 }
 
+static void test_install_beside_a_hold_records_no_turn(void **state)
+{
+    (void)state;
+    struct follow f;
+    follow_init(&f, "host");
+    f.state = FOLLOW_CHECK_TURNS;
+    follow_step(&f, FOLLOW_ON_ALONE, NULL);
+    follow_step(&f, FOLLOW_ON_OK, NULL);
+    assert_int_equal(f.state, FOLLOW_INSTALL);
+    follow_step(&f, FOLLOW_ON_OK, NULL);
+    assert_int_equal(f.outcome, FOLLOW_APPLIED);
+    assert_int_equal(f.turn.state, REPORT_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_value_is_bounded_and_good_one_reaches_all),
         cmocka_unit_test(test_follower_without_a_group_confirms_its_source_and_has_no_turn),
+        cmocka_unit_test(test_install_beside_a_hold_records_no_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
