@@ -15,9 +15,9 @@ bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t lo
            log_bytes > tree_bytes && tree_bytes < snapshot_free_bytes;
 }
 
-bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes)
+bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes, bool purges)
 {
-    return space.free_bytes >= 3 * tree_bytes;
+    return space.free_bytes >= (purges ? 3 : 20) * tree_bytes;
 }
 
 /* The reserve holds the next snapshot, a log of the same size, and what is logged meanwhile. */

@@ -12,8 +12,9 @@
 bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t log_free_bytes,
                                int64_t snapshot_free_bytes);
 
-/* Whether a snapshot that is not due would leave room for the next one, and for a log of the same size. */
-bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes);
+/* Whether a snapshot that is not due would leave room for the next one, and for a log of the same size. A server that does not
+ * purge never regains the space, so it must leave far more. */
+bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes, bool purges);
 
 /* Whether the disk is so full that old snapshots and logs must go. snapshot_bytes: of the newest one. */
 bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes);

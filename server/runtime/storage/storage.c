@@ -375,7 +375,8 @@ static bool has_room_for_first_snapshot(const struct storage *s)
 {
     struct fs_space space;
     return fsops_posix.space(fsops_posix.ctx, s->recovered.snapshot_dir, &space) != 0 ||
-           disk_space_allows_extra_snapshot(space, snapshot_estimate_bytes(s->rt->peer->tree));
+           disk_space_allows_extra_snapshot(space, snapshot_estimate_bytes(s->rt->peer->tree),
+                                            s->rt->cfg->purge_interval_ms > 0);
 }
 
 /* Operators rely on the newest snapshot being current after a restart, as with Apache's server. But restarts must not fill the disk. */
@@ -386,8 +387,8 @@ static void plan_first_snapshot(struct storage *s)
     s->rt->outbox.snapshot_due = r->txn_count > 0 && (is_needed || has_room_for_first_snapshot(s));
     if (r->txn_count > 0 && !s->rt->outbox.snapshot_due) {
         log_warn(module,
-                 "low disk space: writing no snapshot at the start, so the newest one in %s lacks "
-                 "txns=%" PRId64 "; enlarge the disk, or run `zkserver cleanup`",
+                 "writing no snapshot at the start, to save disk space, so the newest one in %s "
+                 "lacks txns=%" PRId64 "; run `zkserver snapshot` if you need a current one",
                  r->snapshot_dir, r->txn_count);
         s->log_bytes = r->txn_bytes;
         snapshot_schedule_add(&s->rt->peer->snapshots, r->txn_count, r->txn_bytes);

@@ -263,10 +263,10 @@ def test_restarts_do_not_fill_a_disk_that_is_not_purged(new_server, tmpfs, bench
     zk = server.start().client()
     for number in range(8):
         zk.create(f"/{number}", bytes(500_000))
-    bench.expect_log("low disk space: writing no snapshot at the start")
+    bench.expect_log("writing no snapshot at the start")
     for _ in range(10):
         server.close_clients()
         server.restart()
         server.raw()
-    assert free_bytes(server) > 7 * MIB
+    assert free_bytes(server) > 20 * MIB
     assert "writing no snapshot at the start" in server.process.log()
