@@ -358,8 +358,20 @@ static void send_exchange(struct rename *n)
     zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
 }
 
+static void send_value(struct rename *n, bool may_pad);
+
+/* A quota counts the create of the padding, although the multi has deleted that znode first. */
+static void on_padded_multi(void *arg, const struct zkc_result *result)
+{
+    if (errno_from_zk(result->rc) == EDQUOT) {
+        send_value(arg, false);
+    } else {
+        on_multi(arg, result);
+    }
+}
+
 /* The target is overwritten, or what was in memory gets a znode. */
-static void send_value(struct rename *n)
+static void send_value(struct rename *n, bool may_pad)
 {
     struct zkc_step steps[5];
     int count = 0;
@@ -374,12 +386,13 @@ static void send_value(struct rename *n)
     }
     /* Other mounts report a save through a scratch name as a write, and watchers rely on its CLOSE_WRITE. Two more changes of the
      * entries keep those mounts from taking this txn for a rename (deletion_record.h). */
-    if (!n->from_scratch && scratch_is_lock(n->r.core, inode_name(n->from))) {
+    bool pads = may_pad && !n->from_scratch && scratch_is_lock(n->r.core, inode_name(n->from));
+    if (pads) {
         steps[count++] =
             (struct zkc_step){ .type = ZKC_STEP_CREATE, .path = n->from->path, .data = "" };
         steps[count++] = delete_step(n->from->path, -1);
     }
-    zk_request_multi(n->r.core, steps, count, &n->r, on_multi, n);
+    zk_request_multi(n->r.core, steps, count, &n->r, pads ? on_padded_multi : on_multi, n);
 }
 
 static void send_tree(struct rename *n)
@@ -486,7 +499,7 @@ void rename_send(struct rename *n)
     if (n->flags & RENAME_EXCHANGE) {
         send_exchange(n);
     } else if (n->from_scratch || (n->to_exists && !n->is_dir)) {
-        send_value(n);
+        send_value(n, true);
     } else if (n->to_has_queues) {
         zk_request_children(n->r.core, n->to->path, 0, on_queues, n);
     } else {

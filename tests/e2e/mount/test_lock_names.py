@@ -92,13 +92,15 @@ def test_git_config_is_a_write_for_other_hosts(bench, mount, other):
 
 
 @pytest.mark.own_server(enforceQuota="true")
-def test_git_config_saves_at_a_full_count_quota(bench, server, mount, zk):
+@pytest.mark.parametrize("free", [0, 1])
+def test_git_config_saves_at_a_full_count_quota(bench, server, mount, zk, free):
     bench.expect_log("[Qq]uota")
     zk.create("/d/config", b"", makepath=True)
-    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-N", "2", "/d"])
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-N", str(2 + free), "/d"])
     mount.sync()
     bench.run(["git", "config", "-f", mount / "d/config", "a.b", "new"])
-    assert b"new" in zk.get("/d/config")[0] and "excludes no other host" in mount.process.log()
+    assert b"new" in zk.get("/d/config")[0] and zk.get_children("/d") == ["config"]
+    assert ("excludes no other host" in mount.process.log()) == (free == 0)
 
 
 @pytest.mark.parametrize("held", [z.CREATE2, z.GET_DATA], ids=["create", "read"])
