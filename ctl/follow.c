@@ -247,8 +247,8 @@ static enum follow_event report(struct follower *f)
 {
     enum follow_verdict verdict = follow_verdict(&f->sm);
     group_release_turn(&f->group);
-    /* If the previous file has failed too, the service is down, and its start may try the version. A group holds it anyway. */
-    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.loaded == 0 && !f->o->group;
+    /* The start of a service that was down may try the version. A group holds it anyway. */
+    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.was_service_down && !f->o->group;
     apply_note_rejection(&f->apply,
                          verdict == FOLLOW_VERDICT_REJECTED && !is_down ? &f->source : NULL);
     apply_discard(&f->apply);

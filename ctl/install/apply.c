@@ -429,21 +429,21 @@ static int compare(const struct content_entry *e, const char *path)
     return err;
 }
 
-/* A file that the reload has changed is the service's own, and is not inspected. Only the reload itself may remove one. */
-static void note_rewritten_files(struct apply *a, bool may_be_removed)
+/* A file that the reload has changed is the service's own, and is not inspected. */
+static void note_rewritten_files(struct apply *a)
 {
     for (size_t i = 0; i < a->installed.count && (a->o->command || a->o->verify); i++) {
         struct content_entry *e = &a->installed.entries[i];
         char *path = xasprintf("%s%s", a->target.path, e->path);
         int err = compare(e, path);
-        if (err != -ENOENT || may_be_removed) {
-            e->is_rewritten = err != 0;
-        }
+        e->is_rewritten = err != 0 && err != -ENOENT;
         free(path);
     }
 }
 
-static bool reload(struct apply *a, const struct content *value, struct buf *cause)
+enum reload_result { RELOAD_OK, RELOAD_COMMAND_FAILED, RELOAD_VERIFY_FAILED };
+
+static enum reload_result reload(struct apply *a, const struct content *value, struct buf *cause)
 {
     const struct ctl_options *o = a->o;
     a->loaded = 0;
@@ -452,24 +452,24 @@ static bool reload(struct apply *a, const struct content *value, struct buf *cau
         begin_reload(a);
     }
     if (o->command && !run(a, "reload", NULL, value, NULL, cause)) {
-        return false;
+        return RELOAD_COMMAND_FAILED;
     }
     if (o->verify) {
         for (int64_t end_ms = signals_after(o->settle_ms); clock_boot_ms() < end_ms;) {
             signals_poll(NULL, 0, end_ms);
         }
         if (!run(a, "verify", o->verify, value, NULL, cause)) {
-            return false;
+            return RELOAD_VERIFY_FAILED;
         }
     }
     if (o->to) {
         confirm(a);
-        note_rewritten_files(a, true);
+        note_rewritten_files(a);
         a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
     a->service = APPLY_SERVICE_UP;
-    return true;
+    return RELOAD_OK;
 }
 
 static void read_installed(struct apply *a)
@@ -480,22 +480,23 @@ static void read_installed(struct apply *a)
     }
 }
 
-/* Appends what became of the host. */
-static void roll_back(struct apply *a, struct buf *result)
+/* Appends what became of the host. Returns RELOAD_OK also if there was nothing to reload. */
+static enum reload_result roll_back(struct apply *a, struct buf *result)
 {
     int err = target_restore(&a->target);
     if (err == -ENOENT) {
         buf_append_str(result, "there is no previous file, so the new one stays");
-        return;
+        return RELOAD_OK;
     }
     if (err) {
         buf_printf(result, "cannot restore the previous file: %s", say_reason(err));
-        return;
+        return RELOAD_OK;
     }
     struct buf failure = BUF_EMPTY;
     read_installed(a);
     buf_append_str(result, "the previous file is restored");
-    if (!reload(a, &a->installed, &failure)) {
+    enum reload_result reloaded = reload(a, &a->installed, &failure);
+    if (reloaded != RELOAD_OK) {
         buf_append_str(result, ", but ");
         buf_append(result, buf_head(&failure), buf_readable(&failure));
     } else if (a->is_overlapped) {
@@ -504,10 +505,12 @@ static void roll_back(struct apply *a, struct buf *result)
         buf_append_str(result, " and reloaded");
     }
     buf_fini(&failure);
+    return reloaded;
 }
 
 enum follow_event apply_install(struct apply *a, struct buf *cause)
 {
+    a->was_service_down = false;
     if (a->only_verifies) {
         return verify_provisional(a, cause) ? FOLLOW_ON_OK : FOLLOW_ON_REJECTED;
     }
@@ -529,12 +532,13 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
     if (a->service == APPLY_SERVICE_LATE) {
         a->service = APPLY_SERVICE_UP;
     }
-    if (reload(a, a->value, cause)) {
+    enum reload_result result = reload(a, a->value, cause);
+    if (result == RELOAD_OK) {
         return FOLLOW_ON_OK;
     }
     if (a->o->to) {
         buf_append_str(cause, "\n");
-        roll_back(a, cause);
+        a->was_service_down = roll_back(a, cause) == result;
     }
     return FOLLOW_ON_REJECTED;
 }
@@ -590,7 +594,7 @@ void apply_settle(struct apply *a)
 {
     if (clock_boot_ms() < a->settled_ms) {
         signals_sleep(a->settled_ms);
-        note_rewritten_files(a, false);
+        note_rewritten_files(a);
     }
 }
 

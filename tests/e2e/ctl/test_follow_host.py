@@ -87,6 +87,12 @@ def test_file_that_the_reload_rewrites_is_applied(bench, ctl, mount, name):
         await_log(follower, "other was changed on this host")
 
 
+def test_file_that_the_reload_removes_is_not_applied(ctl, mount):
+    mount.write("conf", b"one")
+    done = ctl.run("follow", mount / "conf", "--to", "conf", "--once", "--", "rm", "conf")
+    assert done.returncode == 1 and "was removed" in done.stderr
+
+
 @pytest.mark.parametrize("change, outcome", [("echo state >>conf", "applied"), ("rm conf", "was removed")])
 def test_file_may_be_rewritten_but_not_removed_while_the_reload_settles(bench, ctl, mount, change, outcome):
     mount.write("conf", b"one\n")

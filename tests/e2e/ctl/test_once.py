@@ -121,6 +121,14 @@ def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_star
     assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
 
 
+def test_version_that_kills_the_service_is_not_installed_at_its_start(bench, ctl, mount):
+    bench.sh("printf good >conf; touch up")
+    mount.write("conf", b"harm")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    await_log(ctl.start(*words, *FAST, "--verify", "[ -e up ]", "--", "rm", "up"), "restored, but")
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "good"
+
+
 def test_superseded_version_of_once_is_not_reloaded(bench, ctl, mount):
     mount.write("conf", b"bad\n")
     words = ["follow", mount / "conf", "--to", "conf"]
