@@ -20,6 +20,7 @@ get /old
 get /
 echo '/old /newer' > "$THERE/paths.map"
 soon grep newer paths.map
+soon grep -q 'Loading success' "$TMPDIR/errors" # until then the master ignores the signal
 kill -USR2 $!
 is_newer() { get /old | grep newer; }
 soon is_newer
