@@ -135,6 +135,7 @@ static enum follow_event read_source(struct follower *f, struct buf *detail)
     }
     content_free(&f->source);
     f->source = source;
+    f->apply.start_deadline_ms = 0; /* this version may be what the service needs */
     buf_append_str(detail, version);
     return FOLLOW_ON_NEW;
 }
@@ -197,6 +198,8 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
             return FOLLOW_ON_ALONE; /* a turn would end the hold */
         }
         f->apply.has_yielded = true;
+    } else if (report_may_be_starting(&outcome)) {
+        apply_expect_slow_start(&f->apply);
     }
     buf_append_str(cause, outcome.message);
     return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;

@@ -23,6 +23,7 @@ enum {
     CLAIM_RETRY_MS = 50,
     PRESTART_WAIT_MS = 5000,
     SERVICE_START_MS = 10000, /* until an unverified provisional install is reported as failed */
+    SLOW_START_MS = 300000,   /* see apply_expect_slow_start */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o)
@@ -345,16 +346,41 @@ static enum follow_event await_verification(struct apply *a, struct monitor *m)
     return FOLLOW_ON_OK;
 }
 
-bool apply_probe_service(struct apply *a)
+static bool verify_installed(struct apply *a)
 {
     struct buf failure = BUF_EMPTY;
     setenv("ZKFS_FILE", a->target.path, 1);
-    if (run(a, "verify", a->o->verify, &a->installed, NULL, &failure)) {
+    bool is_verified = run(a, "verify", a->o->verify, &a->installed, NULL, &failure);
+    buf_fini(&failure);
+    return is_verified;
+}
+
+bool apply_probe_service(struct apply *a)
+{
+    if (verify_installed(a)) {
         say("the service of %s has come up; trying the version again", a->target.path);
         a->service = APPLY_SERVICE_LATE;
     }
-    buf_fini(&failure);
     return a->service == APPLY_SERVICE_LATE;
+}
+
+void apply_expect_slow_start(struct apply *a)
+{
+    if (a->o->verify && a->installed.count > 0 && !a->only_verifies) {
+        a->start_deadline_ms = signals_after(SLOW_START_MS);
+    }
+}
+
+/* False: as pause_until. */
+static bool await_slow_start(struct apply *a, struct monitor *m)
+{
+    while (clock_boot_ms() < a->start_deadline_ms && !verify_installed(a)) {
+        if (!pause_until(a, m, signals_after(CTL_RETRY_MS))) {
+            return false;
+        }
+    }
+    a->start_deadline_ms = 0;
+    return true;
 }
 
 static enum follow_event finish_provisional(struct apply *a, struct monitor *m)
@@ -376,6 +402,9 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 {
     const struct ctl_options *o = a->o;
     discard_value(a);
+    if (!await_slow_start(a, m)) {
+        return FOLLOW_ON_ERROR;
+    }
     bool keeps_mode = !apply_has_nothing(a) && (!content_is_directory(source) || o->render);
     if (o->to && o->access.mode < 0 && !keeps_mode) {
         content_restrict(source);

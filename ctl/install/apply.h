@@ -34,6 +34,7 @@ struct apply {
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
     bool was_service_down; /* the last install and its rollback have failed at the same step */
     int64_t started_ms;          /* of the follower, and presumably of its service */
+    int64_t start_deadline_ms;   /* see apply_expect_slow_start; 0: none */
     int64_t settled_ms;          /* for apply_settle */
     bool only_verifies;          /* the value is installed already, provisionally (target.h) */
     bool has_yielded;            /* --once has left the target to a follower */
@@ -55,6 +56,9 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 enum follow_event apply_install(struct apply *a, struct buf *cause);
 /* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether the service is up. */
 bool apply_probe_service(struct apply *a);
+/* Another host's slow start holds the version, so this host's service may be starting with the previous file. A reload would fail
+ * then, so the next apply_prepare first waits for the service, for some minutes at most. */
+void apply_expect_slow_start(struct apply *a);
 /* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */
 void apply_settle(struct apply *a);
 /* FOLLOW_INSPECT. Watches the compared files. A file that was added to a directory is no change. */

@@ -113,6 +113,25 @@ def test_hold_of_a_slow_start_ends_after_a_restart_and_spares_a_host_that_is_up(
         await_log(follow(name), "applied")
 
 
+@pytest.mark.slow
+def test_service_that_starts_under_the_hold_of_a_slow_start_is_reloaded_only_when_it_is_up(bench, ctl, mount):
+    def boot(name):
+        words = ["follow", mount / "conf", "--group", mount / "group", *FAST, "--to", name, "--name", name]
+        bench.path(name).write_text("old")
+        assert ctl.run(*words, "--once").returncode == 0
+        return ctl.start(*words, "--verify", f"touch {name}.tried; [ -e {name}.up ]", "--", "test", "-e", f"{name}.up")
+
+    mount.write("conf", b"new")
+    await_log(boot("a"), "failed: verify")
+    second = boot("b")
+    await_log(second, "held")
+    bench.path("a.up").touch()
+    wait_for(second.log, bench.path("b.tried").exists)
+    bench.path("b.up").touch()
+    await_log(second, "applied")
+    assert bench.path("b").read_text() == "new" and "failed:" not in second.log()
+
+
 def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_start(bench, ctl, mount):
     bench.path("conf").write_text("old")
     mount.write("conf", b"new")
