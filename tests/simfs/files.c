@@ -480,7 +480,7 @@ void file_send(int file)
     bool has_arrived = timeline_now_us() - heard_us(e) > MOMENT_US;
     int changes = d->writes.done + d->removals.done;
     const struct machine *machine = process_current()->machine;
-    int takeovers = machine->takeovers;
+    int takeovers = machine->takeovers - machine->is_vacant; /* that have ended */
     bool follows_refusal = d->was_refused && timeline_now_us() - d->written_us <= MOMENT_US;
     int fd = call_open(e->path, O_RDONLY);
     if (fd < 0) {
