@@ -449,6 +449,15 @@ static void test_own_create_and_delete_are_not_announced(void **state)
     assert_true(f->dead);
 }
 
+static void test_own_create_frees_the_unused_inode_of_an_earlier_znode(void **state)
+{
+    (void)state;
+    uint64_t earlier = known_file("f", 10)->ino;
+    struct Stat s = stat_at(20, 20, 0);
+    cache_created(&cache, dir, "f", &s, INODE_FILE);
+    assert_null(inode_find(&cache.table, earlier));
+}
+
 static void test_deleted_by_its_own_watch_then_by_the_listing(void **state)
 {
     (void)state;
@@ -626,6 +635,7 @@ int main(void)
         TEST(test_file_that_is_not_known_is_made_anew),
         TEST(test_first_look_finds_what_was_missed_once),
         TEST(test_own_create_and_delete_are_not_announced),
+        TEST(test_own_create_frees_the_unused_inode_of_an_earlier_znode),
         TEST(test_deleted_by_its_own_watch_then_by_the_listing),
         TEST(test_deleted_by_the_listing_then_by_its_own_watch),
         TEST(test_deleted_and_created_again_is_another_inode),
