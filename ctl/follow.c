@@ -133,6 +133,7 @@ static enum follow_event read_source(struct follower *f, struct buf *detail)
         content_free(&source);
         return event;
     }
+    f->apply.is_first_version = f->source.count == 0;
     content_free(&f->source);
     f->source = source;
     f->apply.start_deadline_ms = 0; /* this version may be what the service needs */

@@ -483,6 +483,10 @@ static enum reload_result reload(struct apply *a, const struct content *value, s
     if (o->command && !run(a, "reload", NULL, value, NULL, cause)) {
         return RELOAD_COMMAND_FAILED;
     }
+    if (a->is_first_version && !o->group) {
+        /* At a boot, a start that comes now is not the reload's. It must wait, or it could miss a good version. */
+        notice_withdraw(&a->reloading);
+    }
     if (o->verify) {
         for (int64_t end_ms = signals_after(o->settle_ms); clock_boot_ms() < end_ms;) {
             signals_poll(NULL, 0, end_ms);

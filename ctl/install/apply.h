@@ -32,6 +32,7 @@ struct apply {
     uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
     char *temporary;             /* without --to: the directory that has the copy of a directory */
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
+    bool is_first_version;       /* the source is as the follower found it at its start */
     bool was_service_down; /* the last install and its rollback have failed at the same step */
     int64_t started_ms;          /* of the follower, and presumably of its service */
     int64_t start_deadline_ms;   /* see apply_expect_slow_start; 0: none */

@@ -140,6 +140,22 @@ def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_star
     assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
 
 
+@pytest.mark.parametrize("attempt", [1, 2], ids=["install", "rollback"])
+def test_start_during_the_followers_first_verification_gets_the_new_version(bench, ctl, mount, attempt):
+    """At a boot the reload of a stopped unit succeeds. systemd repeats a start that has failed."""
+    bench.path("conf").write_text("old")
+    mount.write("conf", b"new")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    verify = f"echo v >>tries; [ $(wc -l <tries) != {attempt} ] || until [ -e go ]; do sleep 0.02; done; false"
+    follower = ctl.start(*words, *FAST, "--timeout", "1h", "--verify", verify, "--", "true")
+    ctl.await_lines("tries", ["v"] * attempt)
+    early = ctl.run(*words, "--once", "--timeout", 1)
+    bench.path("go").touch()
+    assert early.returncode == 75
+    await_log(follower, "restored, but")
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
+
+
 def test_version_that_kills_the_service_is_not_installed_at_its_start(bench, ctl, mount):
     bench.sh("printf good >conf; touch up")
     mount.write("conf", b"harm")
