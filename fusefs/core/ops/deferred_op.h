@@ -29,6 +29,7 @@ struct query_results {
     int create_rc;                   /* with this result */
     bool has_cleared_privileges;     /* see chmod_defers_write */
     bool has_awaited_store;          /* see deferred_op_await_store */
+    bool has_awaited_size;           /* see ops_getattr.c */
     enum lock_file_place lock_file;
 };
 
