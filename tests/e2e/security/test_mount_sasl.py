@@ -43,10 +43,10 @@ def login_of(bench):
     """login_of(name, password): the file of a mount's identities"""
 
     def write(name, password=None):
-        path = bench.path(f"{name}.auth")
+        path = bench.path(f"{name}.new")
         path.write_text(f"sasl:{name}:{password or USERS['user_' + name]}\n")
         path.chmod(0o600)
-        return path
+        return path.replace(bench.path(f"{name}.auth"))  # a running daemon must not find it empty
 
     return write
 
