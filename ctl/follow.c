@@ -194,12 +194,12 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
         return conclude(f, err, "take a turn in", f->o->group);
     }
     /* One host's slow start must not keep the others from starting. */
-    if (apply_is_prestart(f->o) && report_may_be_starting(&outcome)) {
+    if (apply_is_prestart(f->o) && outcome.is_slow_start) {
         if (apply_has_nothing(&f->apply)) {
             return FOLLOW_ON_ALONE; /* a turn would end the hold */
         }
         f->apply.has_yielded = true;
-    } else if (report_may_be_starting(&outcome)) {
+    } else if (outcome.is_slow_start) {
         apply_expect_slow_start(&f->apply);
     }
     buf_append_str(cause, outcome.message);

@@ -259,13 +259,6 @@ bool group_runs_elsewhere(const struct group *g, const struct report *failure)
     return runs;
 }
 
-static bool is_outdated(const struct group *g, const struct report *turn, const char *version,
-                        bool is_up)
-{
-    return report_is_outdated(turn, version) ||
-           (is_up && report_may_be_starting(turn) && strcmp(turn->host, g->name) == 0);
-}
-
 /* The host that had the turn may have finished it during the wait: -ENOENT. */
 static int take_if_outdated(struct group *g, int number, const char *version, bool is_up)
 {
@@ -275,7 +268,7 @@ static int take_if_outdated(struct group *g, int number, const char *version, bo
     if (!err) {
         err = files_read_report(path, &turn);
     }
-    if (!err && !is_outdated(g, &turn, version, is_up)) {
+    if (!err && !report_is_outdated(&turn, version, g->name, is_up)) {
         err = -ENOENT;
     }
     if (err) {
@@ -299,7 +292,7 @@ int group_take_outdated_turn(struct group *g, const char *version, bool is_up)
         long number = strtol(e->path + 1, &end, 10);
         report_parse(&turn, buf_head(&e->bytes), buf_readable(&e->bytes));
         if (*end == '\0' && number > 0 && number < INT_MAX &&
-            is_outdated(g, &turn, version, is_up)) {
+            report_is_outdated(&turn, version, g->name, is_up)) {
             err = take_if_outdated(g, (int)number, version, is_up);
         }
     }

@@ -89,6 +89,7 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
     [FOLLOW_INSTALL] = {
         [FOLLOW_ON_OK]         = { FOLLOW_END_TURN, FOLLOW_APPLIED, TURN_OUTCOME },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_SURVEY, FOLLOW_FAILED, TURN_OUTCOME },
+        [FOLLOW_ON_SLOW_START] = { FOLLOW_SURVEY, FOLLOW_FAILED, TURN_OUTCOME },
         [FOLLOW_ON_UNWRITABLE] = { FOLLOW_ABORT_TURN, FOLLOW_UNWRITABLE, TURN_OUTCOME } },
     [FOLLOW_SURVEY] = {
         [FOLLOW_ON_OK]         = { FOLLOW_END_TURN, 0, TURN_NO_HOLD },
@@ -190,6 +191,7 @@ void follow_step(struct follow *f, enum follow_event event, const char *detail)
     if (t->outcome != 0) {
         f->outcome = t->outcome;
         report_set(&f->report, outcomes[t->outcome].reported, "%s", detail ? detail : "");
+        f->report.is_slow_start = event == FOLLOW_ON_SLOW_START;
     }
     change_turn(f, t->turn);
     f->state = t->next == FOLLOW_RESUME ? outcomes[f->outcome].resumed : t->next;

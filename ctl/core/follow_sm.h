@@ -34,7 +34,7 @@ enum follow_state {
     FOLLOW_REVIEW_HOLD, /* applies report_still_holds, without a lock: SAME, NONE */
     FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
     FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */
-    FOLLOW_INSTALL,     /* installs, reloads, verifies, rolls back: OK, REJECTED, UNWRITABLE */
+    FOLLOW_INSTALL,     /* with reload and rollback: OK, REJECTED, SLOW_START, UNWRITABLE */
     FOLLOW_SURVEY,      /* applies report_runs_on_all_others: OK, NONE */
     FOLLOW_END_TURN,    /* as RECORD */
     FOLLOW_ABORT_TURN,  /* as RECORD, after UNWRITABLE */
@@ -55,10 +55,11 @@ enum follow_event {
     FOLLOW_ON_NONE,
     FOLLOW_ON_ALONE,
     FOLLOW_ON_SAME,
-    FOLLOW_ON_NEW, /* the detail is the version; that of the next five is the cause */
+    FOLLOW_ON_NEW, /* the detail is the version; that of the next six is the cause */
     FOLLOW_ON_UNREADABLE,
     FOLLOW_ON_UNWRITABLE,
     FOLLOW_ON_REJECTED,
+    FOLLOW_ON_SLOW_START, /* as REJECTED, but the service may still be starting */
     FOLLOW_ON_HELD,
     FOLLOW_ON_CHANGED,
     FOLLOW_ON_ERROR,

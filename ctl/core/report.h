@@ -23,9 +23,6 @@
 
 enum { REPORT_VERSION_BYTES = 48, REPORT_PROCESS_BYTES = 80, REPORT_MESSAGE_BYTES = 2048 };
 
-/* Part of the message of a failure that may end by itself, and of the holds that it causes. */
-#define REPORT_MAY_BE_STARTING "the service may still be starting"
-
 enum report_state {
     REPORT_NONE,    /* the file is empty */
     REPORT_UNKNOWN, /* the file is malformed, or of a later release */
@@ -41,6 +38,7 @@ struct report {
     enum report_state state;
     char version[REPORT_VERSION_BYTES]; /* what the report is about */
     char host[WORDS_NAME_BYTES + 1];
+    bool is_slow_start; /* the failure, or the one behind the hold, may end by itself */
     int attempts;
     char process[REPORT_PROCESS_BYTES]; /* of a consumer on that host; see queue.c */
     char message[REPORT_MESSAGE_BYTES]; /* safe for a terminal */
@@ -48,14 +46,12 @@ struct report {
 
 const char *report_state_name(enum report_state state);
 
-/* Sets the state and the message. The message is escaped, and cut to fit. */
+/* Sets the state and the message, and clears is_slow_start. The message is escaped, and cut to fit. */
 void report_set(struct report *r, enum report_state state, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 void report_format(const struct report *r, struct buf *out);
 void report_parse(struct report *r, const void *bytes, size_t len);
-
-bool report_may_be_starting(const struct report *r);
 
 /* Whether a turn's file forbids the version; if so, outcome is set to REPORT_HELD with the reason, or to REPORT_FAILED if the
  * turn was its own host's. is_vacant: no host holds the
@@ -66,8 +62,10 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
 /* Whether a turn's file is still the reason that a host's report of REPORT_HELD gives. */
 bool report_still_holds(const struct report *turn, const struct report *held);
 
-/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt. */
-bool report_is_outdated(const struct report *turn, const char *version);
+/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt.
+ * A slow start of host is outdated too, once its service is up. */
+bool report_is_outdated(const struct report *turn, const char *version, const char *host,
+                        bool is_up);
 
 /* Whether the group has other hosts than that of the failure, and all have applied its version. A hold would then protect none. */
 bool report_runs_on_all_others(const struct report *hosts, size_t count,

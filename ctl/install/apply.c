@@ -304,7 +304,8 @@ static void begin_reload(struct apply *a)
 static bool verify_provisional(struct apply *a, struct buf *cause)
 {
     if (a->o->verify && !run(a, "verify", a->o->verify, a->value, NULL, cause)) {
-        buf_append_str(cause, "\nthe file of --once stays, since " REPORT_MAY_BE_STARTING);
+        buf_append_str(cause,
+                       "\nthe file of --once stays, since the service may still be starting");
         a->service = APPLY_SERVICE_STARTING;
         return false;
     }
@@ -545,7 +546,7 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
 {
     a->was_service_down = false;
     if (a->only_verifies) {
-        return verify_provisional(a, cause) ? FOLLOW_ON_OK : FOLLOW_ON_REJECTED;
+        return verify_provisional(a, cause) ? FOLLOW_ON_OK : FOLLOW_ON_SLOW_START;
     }
     if (a->o->to) {
         if (is_provisional(a->o)) {

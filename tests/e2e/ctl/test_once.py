@@ -132,6 +132,14 @@ def test_service_that_starts_under_the_hold_of_a_slow_start_is_reloaded_only_whe
     assert bench.path("b").read_text() == "new" and "failed:" not in second.log()
 
 
+def test_output_of_a_verification_does_not_make_its_failure_a_slow_start(bench, ctl, mount):
+    mount.write("conf", b"harm")
+    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
+    await_log(ctl.start(*words, "--to", "a", "--verify", "echo the service may still be starting; false", "--", "true"), "failed: verify")
+    assert ctl.run(*words, "--to", "b", "--name", "b", "--once").returncode == 1
+    assert not bench.path("b").exists()
+
+
 def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_start(bench, ctl, mount):
     bench.path("conf").write_text("old")
     mount.write("conf", b"new")

@@ -201,7 +201,7 @@ static enum follow_event install(struct host *h)
             return FOLLOW_ON_OK;
         }
         roll_back(h);
-        return FOLLOW_ON_REJECTED;
+        return below(4) ? FOLLOW_ON_REJECTED : FOLLOW_ON_SLOW_START;
     }
     if (is_fault(20)) {
         return FOLLOW_ON_UNWRITABLE;
@@ -300,7 +300,8 @@ static enum follow_event find_outdated(struct host *h)
 {
     release_turn(h);
     for (int i = 0; i < world.parallel && !h->is_old; i++) {
-        if (report_is_outdated(&world.turns[i].report, h->sm.report.version)) {
+        if (report_is_outdated(&world.turns[i].report, h->sm.report.version, h->sm.report.host,
+                               false)) {
             return lock_turn(h, i) ? FOLLOW_ON_OK : BLOCKED;
         }
     }
