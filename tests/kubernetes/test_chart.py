@@ -19,6 +19,11 @@ def test_manifests_are_the_output_of_the_chart(tmp_path):
         assert (tmp_path / name).read_text() == (REPO / "examples/kubernetes" / name).read_text(), "run scripts/render-manifests"
 
 
+def test_template_has_no_hook():
+    done = run("helm", "template", CHART)
+    assert "StatefulSet" in done.stdout and "helm.sh/hook" not in done.stdout
+
+
 def test_a_test_plays_each_section_of_the_guide():
     sources = "".join(file.read_text() for file in HERE.glob("*.py"))
     for heading, blocks in read_guide().items():

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The servers scale and restart behind a DNS cache of 30 s, under twenty writing sessions."""
+import json
+
 import pytest
 from node import CHART, wait_for
 from scaling import SCALE, STEPS, check, start_sole_server
@@ -20,6 +22,19 @@ def test_one_grows_to_three(node, writer):
     assert "cannot change until" in refusal(node, 5)
     node.sh(SCALE + "scale 3 0")
     check(node, writer, 3, 0, may_pause=True)
+
+
+def test_rollback_may_change_all_but_the_members(node, writer):
+    def generation():
+        return node.get("statefulset/zk")["metadata"]["generation"]
+
+    before, deployed = generation(), json.loads(node.sh("helm status zkfs -o json"))["version"]
+    assert "cannot change server.replicas=3,server.observers=0 to server.replicas=1" in node.refusal("helm rollback zkfs 1")
+    node.sh(f"helm rollback zkfs {deployed}")
+    node.upgrade("mount.image=other")
+    node.sh("helm rollback zkfs")
+    assert "other" not in node.sh("helm get values zkfs") and generation() == before
+    check(node, writer, 3, 0)
 
 
 def test_a_pod_without_a_line_stores_no_id(node, writer):

@@ -1,0 +1,52 @@
+{{- /*
+`helm rollback` applies a stored manifest, so checks.yaml does not run. Instead the hook of the target revision compares its members
+with those of the deployed revision. `helm template` has no revisions; its lookup is empty, so it renders nothing here.
+*/ -}}
+{{- if and .Values.server.enabled (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
+{{- $members := printf "server.replicas=%d,server.observers=%d" (int .Values.server.replicas) (int .Values.server.observers) }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: zk-rollback-check
+data:
+  members: {{ quote $members }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: zk-rollback-check
+  annotations:
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 1000
+    seccompProfile: {type: RuntimeDefault}
+  containers:
+    - name: check
+      image: {{ .Values.server.image }}
+      env:
+        - {name: TARGET, value: {{ quote $members }}}
+        - name: DEPLOYED
+          valueFrom:
+            configMapKeyRef: {name: zk-rollback-check, key: members, optional: true}
+      command:
+        - sh
+        - -c
+        - |
+          [ "${DEPLOYED:-$TARGET}" = "$TARGET" ] && exit 0
+          echo "a rollback cannot change $DEPLOYED to $TARGET: that can lose the quorum and writes. Nothing was changed."
+          echo "Roll back to the revision that 'helm history' shows as deployed, then scale by 'helm upgrade' (docs/containers.md)."
+          exit 1
+      # A ResourceQuota may demand all four.
+      resources:
+        requests: {cpu: 10m, memory: 32Mi}
+        limits: {cpu: 100m, memory: 32Mi}
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities: {drop: [ALL]}
+{{- end }}
