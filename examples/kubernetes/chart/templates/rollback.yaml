@@ -1,6 +1,6 @@
 {{- /*
 `helm rollback` applies a stored manifest, so checks.yaml does not run. Instead the hook of the target revision compares its members
-with those of the deployed revision. `helm template` has no revisions; its lookup is empty, so it renders nothing here.
+with those of the last applied one. `helm template` has no revisions; its lookup is empty, so it renders nothing here.
 */ -}}
 {{- if and .Values.server.enabled (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
 {{- $members := printf "server.replicas=%d,server.observers=%d" (int .Values.server.replicas) (int .Values.server.observers) }}
@@ -31,21 +31,21 @@ spec:
       image: {{ .Values.server.image }}
       env:
         - {name: TARGET, value: {{ quote $members }}}
-        - name: DEPLOYED
+        - name: APPLIED
           valueFrom:
             configMapKeyRef: {name: zk-rollback-check, key: members, optional: true}
       command:
         - sh
         - -c
         - |
-          [ "${DEPLOYED:-$TARGET}" = "$TARGET" ] && exit 0
-          echo "a rollback cannot change $DEPLOYED to $TARGET: that can lose the quorum and writes. Nothing was changed."
-          echo "Roll back to the revision that 'helm history' shows as deployed, then scale by 'helm upgrade' (docs/containers.md)."
+          [ "${APPLIED:-$TARGET}" = "$TARGET" ] && exit 0
+          echo "a rollback cannot change $APPLIED to $TARGET: that can lose the quorum and writes. Nothing was changed."
+          echo "Roll back to the last revision in 'helm history' that is not pending-rollback, then scale by 'helm upgrade'."
           exit 1
-      # A ResourceQuota may demand all four.
+      # A ResourceQuota may demand all four, and a LimitRange may refuse less.
       resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {cpu: 100m, memory: 32Mi}
+        requests: {cpu: 100m, memory: 128Mi}
+        limits: {cpu: 100m, memory: 128Mi}
       securityContext:
         allowPrivilegeEscalation: false
         capabilities: {drop: [ALL]}
