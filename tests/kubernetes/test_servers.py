@@ -30,7 +30,7 @@ def test_rollback_may_change_all_but_the_members(node, writer):
 
     before, deployed = generation(), json.loads(node.sh("helm status zkfs -o json"))["version"]
     assert "cannot change server.replicas=3,server.observers=0 to server.replicas=1" in node.refusal("helm rollback zkfs 1")
-    node.sh(f"helm rollback zkfs {deployed}")
+    node.sh(f"helm rollback --no-hooks zkfs {deployed}")
     node.upgrade("mount.image=other")
     node.sh("helm rollback zkfs")
     assert "other" not in node.sh("helm get values zkfs") and generation() == before
@@ -58,3 +58,8 @@ def test_step_of_the_guide(node, writer, step):
 def test_rolling_restart(node, writer):
     node.sh("kubectl rollout restart statefulset/zk; kubectl rollout status statefulset/zk")
     check(node, writer, 3, 0)
+
+
+def test_rollback_after_an_uninstall_keeps_the_members_of_the_claims(node):
+    node.sh("helm uninstall zkfs --keep-history")
+    assert "cannot change server.replicas=3" in node.refusal("helm rollback zkfs 1")

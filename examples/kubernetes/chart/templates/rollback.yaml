@@ -7,7 +7,10 @@ with those of the last applied one. `helm template` has no revisions; its lookup
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: zk-rollback-check
+  name: {{ .Release.Name }}-zk-members
+  annotations:
+    # Like the claims, for a rollback after `helm uninstall --keep-history`.
+    helm.sh/resource-policy: keep
 data:
   members: {{ quote $members }}
 ---
@@ -33,14 +36,14 @@ spec:
         - {name: TARGET, value: {{ quote $members }}}
         - name: APPLIED
           valueFrom:
-            configMapKeyRef: {name: zk-rollback-check, key: members, optional: true}
+            configMapKeyRef: {name: {{ .Release.Name }}-zk-members, key: members, optional: true}
       command:
         - sh
         - -c
         - |
           [ "${APPLIED:-$TARGET}" = "$TARGET" ] && exit 0
           echo "a rollback cannot change $APPLIED to $TARGET: that can lose the quorum and writes. Nothing was changed."
-          echo "Roll back to the last revision in 'helm history' that is not pending-rollback, then scale by 'helm upgrade'."
+          echo "Roll back with --no-hooks to the last revision in 'helm history' that is not pending-rollback, then scale by 'helm upgrade'."
           exit 1
       # A ResourceQuota may demand all four, and a LimitRange may refuse less.
       resources:
