@@ -254,12 +254,16 @@ static void warn_of_extra_words(const struct command *command, const struct comm
     }
 }
 
-/* An old server closes the connection after a request that it does not know. This read is lost in place of the next command. */
+/* An old server closes the connection after a request that it does not know. It may answer one more request first.
+ * One of these reads is lost in place of the next command. */
 static void absorb_disconnect(struct cli *cli)
 {
-    struct answer *a = client_exists(&cli->client, "/", false);
-    client_wait(&cli->client, a, 0);
-    answer_free(a);
+    int rc = ZOK;
+    for (int i = 0; i < 2 && (rc == ZOK || rc == ZNONODE || rc == ZNOAUTH); i++) {
+        struct answer *a = client_exists(&cli->client, "/", false);
+        rc = client_wait(&cli->client, a, 0);
+        answer_free(a);
+    }
 }
 
 static enum cli_status run_command(struct cli *cli, const struct command *command,

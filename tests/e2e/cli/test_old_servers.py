@@ -19,8 +19,9 @@ def test_ls2_and_rmr(bench, server, zk):
 @pytest.mark.apache_old
 @pytest.mark.parametrize("server_kind", ["apache"])
 def test_script_goes_on_after_a_request_that_3_4_rejects(bench, server, zk):
-    bench.run([ZKCLI, "-server", server.hosts], stdin="create -c /container\ncreate /next\n", check=False)
-    assert zk.exists("/next")
+    for i in range(100):  # the server's close races with its next reply
+        done = bench.run([ZKCLI, "-server", server.hosts], stdin=f"create -c /container\ncreate /next{i}\n", check=False)
+        assert zk.exists(f"/next{i}"), done.stderr
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])
