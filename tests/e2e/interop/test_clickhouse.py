@@ -113,8 +113,12 @@ def test_table_is_moved_there_and_back(bench, new_server):
         for batch in batches:
             one(f"insert into visits select today(), {100 * batch} + number from numbers(100)")
 
+    def merge():
+        """ClickHouse 18.16 fails with "Unknown log entry type: 0" while it cannot select the new parts yet."""
+        wait_for("the parts are merged", lambda: is_accepted(one, "optimize table visits final"))
+
     insert(range(5))
-    one("optimize table visits final")
+    merge()
     mount = Mount(bench, server.hosts).start()
     assert bench.run(["mv", mount / "clickhouse/visits", mount / "aside"], check=False).returncode != 0, "it has ephemerals"
     one("detach table visits")
@@ -130,6 +134,6 @@ def test_table_is_moved_there_and_back(bench, new_server):
         ignoring=[*NO_SERVER, AssertionError],
     )
     insert(range(5, 8))
-    one("optimize table visits final")
+    merge()
     assert one("select count(), uniqExact(id) from visits") == "800\t800"
     one.process.terminate()
