@@ -58,8 +58,3 @@ def test_step_of_the_guide(node, writer, step):
 def test_rolling_restart(node, writer):
     node.sh("kubectl rollout restart statefulset/zk; kubectl rollout status statefulset/zk")
     check(node, writer, 3, 0)
-
-
-def test_rollback_after_an_uninstall_keeps_the_members_of_the_claims(node):
-    node.sh("helm uninstall zkfs --keep-history")
-    assert "cannot change server.replicas=3" in node.refusal("helm rollback zkfs 1")

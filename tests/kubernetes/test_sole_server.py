@@ -26,3 +26,8 @@ def test_new_members_wait_for_a_server_that_does_not_answer(node, writer):
 def test_down_to_one_and_up_on_the_old_volumes(node, writer, voters, observers):
     node.sh(SCALE + f"scale {voters} {observers}")
     check(node, writer, voters, observers, may_pause=True)
+
+
+def test_rollback_after_an_uninstall_keeps_the_members_of_the_claims(node):
+    node.sh("helm uninstall zkfs --keep-history")
+    assert "cannot change server.replicas=3" in node.refusal("helm rollback zkfs 1")

@@ -99,9 +99,11 @@ spec:
             - {name: quorum, containerPort: 2888}
             - {name: election, containerPort: 3888}
             - {name: admin, containerPort: 8080}
+          # Sessions time out from the moment that a server leads, so the Service must follow well within their timeout.
           readinessProbe:
             httpGet: {path: /ready, port: admin}
-            periodSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 5
           livenessProbe:
             httpGet: {path: /live, port: admin}
             periodSeconds: 10
