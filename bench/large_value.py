@@ -6,7 +6,7 @@ import multiprocessing
 import time
 from typing import Any
 
-from harness import herd
+from harness import herd, keepalive
 from harness import rawzk as z
 from harness.bench import Bench
 from harness.servers import Server
@@ -34,7 +34,9 @@ def bench_large_value(bench: Bench) -> dict[str, Any]:
     worst_ms = context.RawValue(ctypes.c_double, 0.0)
     try:
         with herd.Herd(server, READERS) as readers:
-            other = context.Process(target=probe, args=(server.raw(), worst_ms), daemon=True)
+            conn = server.raw()
+            keepalive.remove(conn)  # or the child would get the replies to this process's pings
+            other = context.Process(target=probe, args=(conn, worst_ms), daemon=True)
             other.start()
             readers.ask()
             peak_mb = 0
