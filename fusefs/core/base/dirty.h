@@ -4,7 +4,8 @@
 
 /*
  * Tracks which objects a step may have changed, so that only those are saved for a successor. Taking or dropping a reference
- * marks an object, which covers every operation that waits. Other changes call dirty_note. inode_pin marks nothing.
+ * marks an object, which covers the first and the last step of an operation that waits. Other changes, also in the steps between
+ * those, call dirty_note. inode_pin marks nothing.
  */
 #include <stdbool.h>
 #include <stddef.h>

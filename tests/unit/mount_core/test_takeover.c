@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The core's state is saved after any step, and restored in a new core. */
+#include "fusefs/core/file/handle.h"
+#include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/read/rescan.h"
 #include "fusefs/core/tree/watch_gap.h"
 #include "tests/unit/mount_calls.h"
@@ -128,6 +130,23 @@ static void test_unfinished_rescan_is_saved(void **state)
     assert_true(watch_gap_take(&core->cache.table.root->dir.gaps, "f", others.mzxid));
 }
 
+/* A read that repeats its load ends the pass in a step that neither takes nor drops a reference. */
+static void test_pass_that_a_lock_has_ended_is_saved(void **state)
+{
+    (void)state;
+    struct record_log log = { .grow = grow_log };
+    uint64_t fh = open_file(O_RDONLY).fh;
+    struct handle *h = handle_from_fh(core, fh);
+    lockers_note(core, THREAD, LOCKER_LOCK);
+    mount_save(core, &log, true);
+    assert_true(lockers_end_pass(h, (struct locker_read){ .thread = THREAD }));
+    mount_save(core, &log, false);
+    restore_daemon(log.bytes, log.len);
+    h = handle_from_fh(core, fh);
+    assert_true(h->reader.pass.is_outdated);
+    assert_int_equal(h->reader.last_lock, lockers_last(core->lockers, THREAD, LOCKER_LOCK));
+}
+
 /* The file has the state of the first test, as version 1 saved it. It is never rewritten. */
 static void test_state_of_version_1_is_read(void **state)
 {
@@ -152,6 +171,7 @@ int main(void)
         TEST(test_append_in_flight_is_not_repeated),
         TEST(test_rewrite_in_flight_of_a_deleted_file_is_not_repeated),
         TEST(test_unfinished_rescan_is_saved),
+        TEST(test_pass_that_a_lock_has_ended_is_saved),
         TEST(test_state_of_version_1_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
