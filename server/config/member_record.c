@@ -169,6 +169,13 @@ static bool is_foreign(const struct record *active, const struct record *next, c
            !shares_a_server(active, dir, e->wanted) && !shares_a_server(next, dir, e->wanted);
 }
 
+/* Each change that the members agree on has a new version. A file without a version has 0. */
+static bool is_edited(const struct quorum_config *file, const struct quorum_config *recorded)
+{
+    return file->version != 0 && file->version == recorded->version &&
+           quorum_config_votes(file) != quorum_config_votes(recorded);
+}
+
 int member_record_load(const struct fsops *fs, const char *dir, struct ensemble *e,
                        const char **name)
 {
@@ -196,6 +203,8 @@ int member_record_load(const struct fsops *fs, const char *dir, struct ensemble 
         } else {
             take(e, &active, next.config);
         }
+    } else if (err == 0 && active.config && is_edited(e->active, active.config)) {
+        err = MEMBER_RECORD_EDITED;
     }
     quorum_config_unref(active.config);
     quorum_config_unref(next.config);

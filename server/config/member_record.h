@@ -20,6 +20,7 @@ enum {
     MEMBER_RECORD_STALE = 1, /* a server that does not maintain it has run on the data since (F8) */
     MEMBER_RECORD_RENUMBERED, /* zoo.cfg has its servers under other ids (F9) */
     MEMBER_RECORD_FOREIGN,    /* zoo.cfg has none of its servers (F13) */
+    MEMBER_RECORD_EDITED,     /* the dynamicConfigFile has its version, but other members */
 };
 
 /* Takes the recorded members into e, which has those of zoo.cfg; those become a wish. Does nothing if there is no

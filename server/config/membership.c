@@ -129,7 +129,7 @@ static void tell_difference(const struct ensemble *e, bool is_reconfig_enabled)
 }
 
 /* Those in force, if zoo.cfg names others. */
-static int recall_members(struct membership *m, bool is_reconfig_enabled)
+static int recall_members(struct membership *m, const struct config *cfg)
 {
     const char *name;
     int err = member_record_load(&fsops_posix, m->record_dir, &m->ensemble, &name);
@@ -139,13 +139,20 @@ static int recall_members(struct membership *m, bool is_reconfig_enabled)
                                   : strerror(-err));
         return err;
     }
-    if (err > 0) {
+    if (err == MEMBER_RECORD_EDITED) {
+        log_warn(
+            module,
+            "%s was edited, and its members apply without the consent of the former ones; "
+            "a server with the old file can form a second ensemble, so do not start one. "
+            "Change the members by `reconfig`, or without a quorum by `zkserver force-members`",
+            cfg->dynamic_config_file);
+    } else if (err > 0) {
         log_info(module, "ignoring %s/members and using the server.N lines: %s", m->record_dir,
                  err == MEMBER_RECORD_STALE ? "another server version has run on these data since"
                  : err == MEMBER_RECORD_FOREIGN ? "they name none of its servers"
                                                 : "the servers were renumbered");
     }
-    tell_difference(&m->ensemble, is_reconfig_enabled);
+    tell_difference(&m->ensemble, cfg->reconfig_enabled);
     return 0;
 }
 
@@ -196,7 +203,7 @@ int membership_init(struct membership *m, const struct config *cfg)
     m->members = (struct members){ .self_sid = self->sid,
                                    .listen_on_all = cfg->quorum_listens_on_all,
                                    .connect_timeout_ms = cfg->connect_timeout_ms };
-    err = recall_members(m, cfg->reconfig_enabled);
+    err = recall_members(m, cfg);
     if (err < 0) {
         membership_fini(m);
     }

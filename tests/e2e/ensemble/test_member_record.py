@@ -25,6 +25,14 @@ def record(server):
     return server.data / "version-2" / "members"
 
 
+def dynamic_file(server):
+    return Path(re.search(r"^dynamicConfigFile=(.*)", server.config.read_text(), re.M)[1])
+
+
+def edit_dynamic_file(server, members):
+    dynamic_file(server).write_text("".join(f"server.{s.sid}={s.line}\n" for s in members))
+
+
 def test_a_record_that_is_older_than_the_data_is_ignored(bench):
     """Apache's server and release 0.1.0 neither write nor remove it."""
     ensemble = with_data(Filed(bench, [OURS] * 5).start_some(THREE, THREE))
@@ -87,9 +95,8 @@ def test_force_members_with_new_members_that_join(bench):
 def test_force_members_with_reconfig(bench, survivors):
     ensemble = with_data(Changing(bench, [OURS] * 5, standaloneEnabled="false").start())
     for server in ensemble.servers[:survivors]:
-        dynamic = Path(re.search(r"^dynamicConfigFile=(.*)", server.config.read_text(), re.M)[1])
-        dynamic.write_text("".join(f"server.{s.sid}={s.line}\n" for s in ensemble.servers[:survivors]))
-        assert str(dynamic) in bench.run([ZKSERVER, "force-members", server.config]).stdout
+        edit_dynamic_file(server, ensemble.servers[:survivors])
+        assert str(dynamic_file(server)) in bench.run([ZKSERVER, "force-members", server.config]).stdout
         server.start(wait=False)
     ensemble.wait_until_serving()
     remaining = list(range(1, survivors + 1))
@@ -102,6 +109,27 @@ def test_force_members_with_reconfig(bench, survivors):
     join(ensemble.admin(ensemble.servers[:1]), new)
     everybody_has(ensemble, [*remaining, new.sid])
     assert "/paid" in ensemble.assert_equal_trees()
+    ensemble.close()
+
+
+@pytest.mark.parametrize("survivors", [1, 2])
+def test_edited_dynamic_file_applies_at_once_with_a_warning(bench, survivors):
+    """As on Apache's server, it needs no answer from the other members. A restart with unchanged members does not warn."""
+    ensemble = with_data(Changing(bench, [OURS] * 5).start())
+    remaining = ensemble.servers[:survivors]
+    for server in remaining:
+        edit_dynamic_file(server, remaining)
+        server.start(wait=False)
+    bench.expect_log(r" WARN +config .* was edited")
+    ensemble.wait_until_serving()
+    assert ensemble.client(remaining).exists("/paid")
+    for server in remaining:
+        assert f"{dynamic_file(server)} was edited" in server.process.log()
+    ensemble.close()
+    for server in remaining:
+        server.start(wait=False)
+    ensemble.wait_until_serving()
+    assert not any("was edited" in server.process.log() for server in remaining)
     ensemble.close()
 
 
