@@ -281,11 +281,16 @@ int member_record_confirm(const struct fsops *fs, const char *dir, const struct 
     int64_t accepted = 0;
     int err = read_one(fs, dir, active_name, &r);
     err = err != 0 ? err : read_epoch(fs, dir, accepted_name, &accepted);
-    if (err == 0 && r.config && r.config->version == e->active->version &&
-        (r.epoch != accepted || r.sid != e->self_sid || r.place != find_place(dir) ||
-         !quorum_config_equal(r.config, e->active))) {
+    bool is_used = err == 0 && r.config && r.config->version == e->active->version;
+    /* A record of an edited file's one member would make this server standalone at its next start. */
+    bool has_moved =
+        is_used && !is_edited(e->active, r.config) && !quorum_config_equal(r.config, e->active);
+    if (has_moved) {
         quorum_config_unref(r.config);
         r.config = quorum_config_ref(e->active);
+    }
+    if (has_moved ||
+        (is_used && (r.epoch != accepted || r.sid != e->self_sid || r.place != find_place(dir)))) {
         r.epoch = accepted;
         r.sid = e->self_sid;
         err = write_one(fs, dir, active_name, &r);

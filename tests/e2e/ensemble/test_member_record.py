@@ -114,7 +114,7 @@ def test_force_members_with_reconfig(bench, survivors):
 
 @pytest.mark.parametrize("survivors", [1, 2])
 def test_edited_dynamic_file_applies_at_once_with_a_warning(bench, survivors):
-    """As on Apache's server, it needs no answer from the other members. A restart with unchanged members does not warn."""
+    """As on Apache's server, it needs no answer from the other members. A sole member stays an ensemble, so it can grow again."""
     ensemble = with_data(Changing(bench, [OURS] * 5).start())
     remaining = ensemble.servers[:survivors]
     for server in remaining:
@@ -129,7 +129,7 @@ def test_edited_dynamic_file_applies_at_once_with_a_warning(bench, survivors):
     for server in remaining:
         server.start(wait=False)
     ensemble.wait_until_serving()
-    assert not any("was edited" in server.process.log() for server in remaining)
+    assert "leader" in [ensemble.mode(server) for server in remaining]
     ensemble.close()
 
 
