@@ -136,7 +136,6 @@ static enum follow_event read_source(struct follower *f, struct buf *detail)
     f->apply.is_first_version = f->source.count == 0;
     content_free(&f->source);
     f->source = source;
-    f->apply.start_deadline_ms = 0; /* this version may be what the service needs */
     buf_append_str(detail, version);
     return FOLLOW_ON_NEW;
 }
@@ -189,18 +188,8 @@ static enum follow_event check_turns(struct follower *f, struct buf *cause)
 {
     struct report outcome = f->sm.report;
     int err = group_check_turns(&f->group, &f->monitor, &outcome);
-    bool may_repeat = outcome.state != REPORT_HELD && f->apply.service == APPLY_SERVICE_LATE;
-    if (err || outcome.state == REPORT_PENDING || may_repeat) {
+    if (err || outcome.state == REPORT_PENDING) {
         return conclude(f, err, "take a turn in", f->o->group);
-    }
-    /* One host's slow start must not keep the others from starting. */
-    if (apply_is_prestart(f->o) && outcome.is_slow_start) {
-        if (apply_has_nothing(&f->apply)) {
-            return FOLLOW_ON_ALONE; /* a turn would end the hold */
-        }
-        f->apply.has_yielded = true;
-    } else if (outcome.is_slow_start) {
-        apply_expect_slow_start(&f->apply);
     }
     buf_append_str(cause, outcome.message);
     return outcome.state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
@@ -215,11 +204,17 @@ static enum follow_event review_hold(struct follower *f)
     return conclude(f, err, "read", f->group.turns);
 }
 
+/* A failure beside a service that was down already says nothing about the version. */
+static enum follow_event survey(const struct follower *f)
+{
+    bool holds_none =
+        f->o->group && (f->apply.is_service_down || group_runs_elsewhere(&f->group, &f->sm.report));
+    return holds_none ? FOLLOW_ON_OK : FOLLOW_ON_NONE;
+}
+
 static enum follow_event find_outdated_turn(struct follower *f)
 {
-    bool is_up = f->sm.outcome == FOLLOW_APPLIED && !apply_is_prestart(f->o);
-    int err =
-        f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version, is_up) : -ENOENT;
+    int err = f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version) : -ENOENT;
     return err == -ENOENT ? FOLLOW_ON_NONE : conclude(f, err, "read", f->group.turns);
 }
 
@@ -251,8 +246,8 @@ static enum follow_event report(struct follower *f)
 {
     enum follow_verdict verdict = follow_verdict(&f->sm);
     group_release_turn(&f->group);
-    /* The start of a service that was down may try the version. A group holds it anyway. */
-    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.was_service_down && !f->o->group;
+    /* The start of a service that was down may try the version. */
+    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.is_service_down;
     apply_note_rejection(&f->apply,
                          verdict == FOLLOW_VERDICT_REJECTED && !is_down ? &f->source : NULL);
     apply_discard(&f->apply);
@@ -297,12 +292,13 @@ static enum follow_event await_change(struct follower *f, int64_t deadline_ms)
 
 static enum follow_event idle(struct follower *f)
 {
-    bool is_halted = f->sm.outcome == FOLLOW_FAILED || f->sm.outcome == FOLLOW_HELD;
-    if (!is_halted || f->apply.service != APPLY_SERVICE_STARTING) {
+    if (!f->apply.is_service_down) {
         return await_change(f, CTL_NEVER);
     }
-    return apply_probe_service(&f->apply) ? FOLLOW_ON_HANGUP
-                                          : await_change(f, signals_after(CTL_RETRY_MS));
+    if (apply_probe_service(&f->apply, &f->monitor) && f->sm.outcome == FOLLOW_FAILED) {
+        return FOLLOW_ON_HANGUP;
+    }
+    return await_change(f, signals_after(CTL_RETRY_MS));
 }
 
 /* --once waits only for what time can mend, and at most for --timeout. */
@@ -371,8 +367,7 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
     case FOLLOW_INSTALL:
         return apply_install(&f->apply, detail);
     case FOLLOW_SURVEY:
-        return group && group_runs_elsewhere(&f->group, &f->sm.report) ? FOLLOW_ON_OK
-                                                                       : FOLLOW_ON_NONE;
+        return survey(f);
     case FOLLOW_INSPECT:
     case FOLLOW_INSPECT_CHANGED:
         if (group && !f->o->once) {

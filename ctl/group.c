@@ -260,7 +260,7 @@ bool group_runs_elsewhere(const struct group *g, const struct report *failure)
 }
 
 /* The host that had the turn may have finished it during the wait: -ENOENT. */
-static int take_if_outdated(struct group *g, int number, const char *version, bool is_up)
+static int take_if_outdated(struct group *g, int number, const char *version)
 {
     struct report turn;
     char *path = xasprintf("%s/%d", g->turns, number);
@@ -268,7 +268,7 @@ static int take_if_outdated(struct group *g, int number, const char *version, bo
     if (!err) {
         err = files_read_report(path, &turn);
     }
-    if (!err && !report_is_outdated(&turn, version, g->name, is_up)) {
+    if (!err && !report_is_outdated(&turn, version)) {
         err = -ENOENT;
     }
     if (err) {
@@ -278,7 +278,7 @@ static int take_if_outdated(struct group *g, int number, const char *version, bo
     return err;
 }
 
-int group_take_outdated_turn(struct group *g, const char *version, bool is_up)
+int group_take_outdated_turn(struct group *g, const char *version)
 {
     struct content turns;
     group_release_turn(g);
@@ -291,9 +291,8 @@ int group_take_outdated_turn(struct group *g, const char *version, bool is_up)
         char *end;
         long number = strtol(e->path + 1, &end, 10);
         report_parse(&turn, buf_head(&e->bytes), buf_readable(&e->bytes));
-        if (*end == '\0' && number > 0 && number < INT_MAX &&
-            report_is_outdated(&turn, version, g->name, is_up)) {
-            err = take_if_outdated(g, (int)number, version, is_up);
+        if (*end == '\0' && number > 0 && number < INT_MAX && report_is_outdated(&turn, version)) {
+            err = take_if_outdated(g, (int)number, version);
         }
     }
     content_free(&turns);

@@ -55,9 +55,8 @@ int group_begin_turn(struct group *g, const struct report *running);
 int group_end_turn(struct group *g, const struct report *outcome);
 /* Whether the version of this host's failure runs on all other listed hosts. If that is unknown, it does not. */
 bool group_runs_elsewhere(const struct group *g, const struct report *failure);
-/* Waits for a turn that may hold another version, so that group_end_turn can replace its report: -ENOENT if there is none.
- * is_up: this host's service runs the version, so the hold of its slow start is outdated too. */
-int group_take_outdated_turn(struct group *g, const char *version, bool is_up);
+/* Waits for a turn that may hold another version, so that group_end_turn can replace its report: -ENOENT if there is none. */
+int group_take_outdated_turn(struct group *g, const char *version);
 void group_release_turn(struct group *g);
 
 #endif

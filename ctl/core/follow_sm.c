@@ -30,6 +30,7 @@ struct transition {
     ON_ERROR, [FOLLOW_ON_UNREADABLE] = { FOLLOW_REPORT_ERROR, FOLLOW_PENDING }
 #define ON_NO_CANDIDATE \
     [FOLLOW_ON_SAME]       = { FOLLOW_RESUME, FOLLOW_APPLIED }, \
+    [FOLLOW_ON_UNVERIFIED] = { FOLLOW_RESUME, FOLLOW_FAILED }, \
     [FOLLOW_ON_REJECTED]   = { FOLLOW_RESUME, FOLLOW_REFUSED }, \
     [FOLLOW_ON_UNWRITABLE] = { FOLLOW_REPORT_ERROR, FOLLOW_UNWRITABLE }, \
     [FOLLOW_ON_ERROR]      = { FOLLOW_REPORT_ERROR, FOLLOW_PENDING }
@@ -71,7 +72,6 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
         ON_NO_CANDIDATE, ON_STOP },
     [FOLLOW_CHECK_TURNS] = {
         [FOLLOW_ON_OK]         = { FOLLOW_ANNOUNCE, FOLLOW_RUNNING },
-        [FOLLOW_ON_ALONE]      = { FOLLOW_CONFIRM },
         [FOLLOW_ON_HELD]       = { FOLLOW_FIND_OUTDATED, FOLLOW_HELD },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_FIND_OUTDATED, FOLLOW_FAILED },
         ON_ERROR, ON_STOP },
@@ -89,7 +89,6 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
     [FOLLOW_INSTALL] = {
         [FOLLOW_ON_OK]         = { FOLLOW_END_TURN, FOLLOW_APPLIED, TURN_OUTCOME },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_SURVEY, FOLLOW_FAILED, TURN_OUTCOME },
-        [FOLLOW_ON_SLOW_START] = { FOLLOW_SURVEY, FOLLOW_FAILED, TURN_OUTCOME },
         [FOLLOW_ON_UNWRITABLE] = { FOLLOW_ABORT_TURN, FOLLOW_UNWRITABLE, TURN_OUTCOME } },
     [FOLLOW_SURVEY] = {
         [FOLLOW_ON_OK]         = { FOLLOW_END_TURN, 0, TURN_NO_HOLD },
@@ -191,7 +190,6 @@ void follow_step(struct follow *f, enum follow_event event, const char *detail)
     if (t->outcome != 0) {
         f->outcome = t->outcome;
         report_set(&f->report, outcomes[t->outcome].reported, "%s", detail ? detail : "");
-        f->report.is_slow_start = event == FOLLOW_ON_SLOW_START;
     }
     change_turn(f, t->turn);
     f->state = t->next == FOLLOW_RESUME ? outcomes[f->outcome].resumed : t->next;

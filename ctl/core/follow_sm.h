@@ -21,21 +21,21 @@
 
 /* An operation that waits for a lock or uses the mount can also yield ERROR. */
 enum follow_state {
-    FOLLOW_RECOVER = 1,  /* rolls back an install that a crash has interrupted: OK */
-    FOLLOW_RECORD,       /* writes turn into the host's last turn, unless it is REPORT_NONE: OK */
-    FOLLOW_JOIN,         /* publishes report; a host that wait cannot see must not install: OK */
-    FOLLOW_READ,         /* reads the source: NEW, SAME, UNREADABLE */
-    FOLLOW_PREPARE,      /* renders, stages and checks: OK, SAME, REJECTED, UNWRITABLE */
-    FOLLOW_TAKE_TURN,    /* waits for the lock of a turn: OK, ALONE */
-    FOLLOW_CONFIRM,      /* makes sure that the source came from a server, not a disk cache: OK */
-    FOLLOW_READ_IN_TURN, /* as READ */
+    FOLLOW_RECOVER = 1, /* rolls back an install that a crash has interrupted: OK */
+    FOLLOW_RECORD,      /* writes turn into the host's last turn, unless it is REPORT_NONE: OK */
+    FOLLOW_JOIN,        /* publishes report; a host that wait cannot see must not install: OK */
+    FOLLOW_READ,        /* reads the source: NEW, SAME, UNREADABLE */
+    FOLLOW_PREPARE,     /* renders, stages and checks: OK, SAME, UNVERIFIED, REJECTED, UNWRITABLE */
+    FOLLOW_TAKE_TURN,   /* waits for the lock of a turn: OK, ALONE */
+    FOLLOW_CONFIRM,     /* makes sure that the source came from a server, not a disk cache: OK */
+    FOLLOW_READ_IN_TURN,    /* as READ */
     FOLLOW_PREPARE_IN_TURN, /* as PREPARE; the host keeps its turn, so a busy source starves none */
-    FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, REJECTED for its own turn, or ALONE to bypass a hold */
+    FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, or REJECTED for its own turn */
     FOLLOW_REVIEW_HOLD, /* applies report_still_holds, without a lock: SAME, NONE */
     FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
     FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */
-    FOLLOW_INSTALL,     /* with reload and rollback: OK, REJECTED, SLOW_START, UNWRITABLE */
-    FOLLOW_SURVEY,      /* applies report_runs_on_all_others: OK, NONE */
+    FOLLOW_INSTALL,     /* with reload and rollback: OK, REJECTED, UNWRITABLE */
+    FOLLOW_SURVEY,      /* finds whether a hold would protect no host: OK, NONE */
     FOLLOW_END_TURN,    /* as RECORD */
     FOLLOW_ABORT_TURN,  /* as RECORD, after UNWRITABLE */
     FOLLOW_INSPECT,     /* compares the installed file with what was installed: SAME, CHANGED */
@@ -59,7 +59,7 @@ enum follow_event {
     FOLLOW_ON_UNREADABLE,
     FOLLOW_ON_UNWRITABLE,
     FOLLOW_ON_REJECTED,
-    FOLLOW_ON_SLOW_START, /* as REJECTED, but the service may still be starting */
+    FOLLOW_ON_UNVERIFIED, /* --once has installed the version, and its service is not up */
     FOLLOW_ON_HELD,
     FOLLOW_ON_CHANGED,
     FOLLOW_ON_ERROR,

@@ -44,7 +44,6 @@ void report_set(struct report *r, enum report_state state, const char *format, .
     buf_vprintf(&text, format, ap);
     va_end(ap);
     r->state = state;
-    r->is_slow_start = false;
     copy_escaped(r->message, sizeof(r->message), (const char *)buf_head(&text),
                  buf_readable(&text));
     buf_fini(&text);
@@ -57,9 +56,6 @@ void report_format(const struct report *r, struct buf *out)
         buf_printf(out, "version %s\n", r->version);
     }
     buf_printf(out, "host %s\n", r->host);
-    if (r->is_slow_start) {
-        buf_append_str(out, "service starting\n");
-    }
     if (r->attempts > 0) {
         buf_printf(out, "attempts %d\n", r->attempts);
     }
@@ -79,8 +75,6 @@ static void parse_field(struct report *r, const char *key, const char *value)
         copy_escaped(r->host, sizeof(r->host), value, strlen(value));
     } else if (strcmp(key, "process") == 0) {
         copy_escaped(r->process, sizeof(r->process), value, strlen(value));
-    } else if (strcmp(key, "service") == 0) {
-        r->is_slow_start = strcmp(value, "starting") == 0;
     } else if (strcmp(key, "attempts") == 0) {
         long count = strtol(value, NULL, 10);
         if (count > 0 && count < INT32_MAX) {
@@ -123,15 +117,13 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
     } else if (is_same && turn->state == REPORT_FAILED && is_own) {
         report_set(outcome, REPORT_FAILED, "%s", turn->message);
     } else if (is_same && turn->state == REPORT_FAILED) {
-        report_set(outcome, REPORT_HELD, "this version failed on %s%s", turn->host,
-                   turn->is_slow_start ? ", where the service may still be starting" : "");
+        report_set(outcome, REPORT_HELD, "this version failed on %s", turn->host);
     } else if (is_same && turn->state == REPORT_RUNNING && is_vacant) {
         report_set(outcome, is_own ? REPORT_FAILED : REPORT_HELD, "%s did not finish its turn",
                    turn->host);
     } else {
         return false;
     }
-    outcome->is_slow_start = turn->state == REPORT_FAILED && turn->is_slow_start;
     return true;
 }
 
@@ -142,12 +134,8 @@ bool report_still_holds(const struct report *turn, const struct report *held)
            strcmp(outcome.message, held->message) == 0;
 }
 
-bool report_is_outdated(const struct report *turn, const char *version, const char *host,
-                        bool is_up)
+bool report_is_outdated(const struct report *turn, const char *version)
 {
-    if (is_up && turn->is_slow_start && strcmp(turn->host, host) == 0) {
-        return true;
-    }
     return (turn->state == REPORT_FAILED || turn->state == REPORT_RUNNING) &&
            strcmp(turn->version, version) != 0;
 }

@@ -38,7 +38,6 @@ struct report {
     enum report_state state;
     char version[REPORT_VERSION_BYTES]; /* what the report is about */
     char host[WORDS_NAME_BYTES + 1];
-    bool is_slow_start; /* the failure, or the one behind the hold, may end by itself */
     int attempts;
     char process[REPORT_PROCESS_BYTES]; /* of a consumer on that host; see queue.c */
     char message[REPORT_MESSAGE_BYTES]; /* safe for a terminal */
@@ -46,7 +45,7 @@ struct report {
 
 const char *report_state_name(enum report_state state);
 
-/* Sets the state and the message, and clears is_slow_start. The message is escaped, and cut to fit. */
+/* Sets the state and the message. The message is escaped, and cut to fit. */
 void report_set(struct report *r, enum report_state state, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -62,10 +61,8 @@ bool report_holds_version(const struct report *turn, bool is_vacant, const char 
 /* Whether a turn's file is still the reason that a host's report of REPORT_HELD gives. */
 bool report_still_holds(const struct report *turn, const struct report *held);
 
-/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt.
- * A slow start of host is outdated too, once its service is up. */
-bool report_is_outdated(const struct report *turn, const char *version, const char *host,
-                        bool is_up);
+/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt. */
+bool report_is_outdated(const struct report *turn, const char *version);
 
 /* Whether the group has other hosts than that of the failure, and all have applied its version. A hold would then protect none. */
 bool report_runs_on_all_others(const struct report *hosts, size_t count,

@@ -21,9 +21,7 @@
 
 enum {
     CLAIM_RETRY_MS = 50,
-    PRESTART_WAIT_MS = 5000,
     SERVICE_START_MS = 10000, /* until an unverified provisional install is reported as failed */
-    SLOW_START_MS = 300000,   /* see apply_expect_slow_start */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o)
@@ -43,7 +41,6 @@ static void discard_value(struct apply *a)
     free(a->temporary);
     a->temporary = NULL;
     a->value = NULL;
-    a->only_verifies = false;
     notice_withdraw(&a->reloading);
     content_free(&a->rendered);
 }
@@ -67,24 +64,36 @@ bool apply_has_nothing(const struct apply *a)
     return a->o->to && !target_exists(&a->target);
 }
 
-/* Runs the script, or with NULL the reload. Returns true on success. */
-static bool run(struct apply *a, const char *role, const char *script, const struct content *input,
-                struct buf *output, struct buf *cause)
+/* Of the script, or with NULL of the reload. */
+static struct script_job job_of(const struct apply *a, const char *role, const char *script,
+                                const struct content *input)
 {
-    const struct script_job job = { .kind = script ? COMMAND_SCRIPT : COMMAND_RELOAD,
-                                    .role = role,
-                                    .script = script,
-                                    .argv = a->o->command,
-                                    .input = input->count > 0 ? &input->entries[0].bytes : NULL,
-                                    .output = output,
-                                    .timeout_ms = a->o->timeout_ms };
-    char *failure = script_run(&job, script ? NULL : &a->is_overlapped);
+    return (struct script_job){ .kind = script ? COMMAND_SCRIPT : COMMAND_RELOAD,
+                                .role = role,
+                                .script = script,
+                                .argv = a->o->command,
+                                .input = input->count > 0 ? &input->entries[0].bytes : NULL,
+                                .timeout_ms = a->o->timeout_ms };
+}
+
+/* Returns true on success. */
+static bool run_job(struct apply *a, const struct script_job *job, struct buf *cause)
+{
+    char *failure = script_run(job, job->script ? NULL : &a->is_overlapped);
     if (!failure) {
         return true;
     }
     buf_append_str(cause, failure);
     free(failure);
     return false;
+}
+
+static bool run(struct apply *a, const char *role, const char *script, const struct content *input,
+                struct buf *output, struct buf *cause)
+{
+    struct script_job job = job_of(a, role, script, input);
+    job.output = output;
+    return run_job(a, &job, cause);
 }
 
 static enum follow_event fail_to_write(const char *path, int err, struct buf *cause)
@@ -114,20 +123,17 @@ bool apply_yields_to_rejection(struct apply *a, const struct content *source)
 {
     if (apply_is_prestart(a->o) && !apply_has_nothing(a) &&
         notice_exists(a->target.path, content_hash(source))) {
-        say("the follower of %s has rejected this version; leaving the file to it", a->target.path);
-        a->has_yielded = true;
+        a->has_yielded = a->o->group != NULL;
+        say("the follower of %s has rejected this version; %s", a->target.path,
+            a->has_yielded ? "leaving the file to it" : "without --group it is installed anyway");
     }
     return a->has_yielded;
 }
 
-/* A service's start waits for a follower's check, but not for the turns of other hosts. */
+/* --once does not wait: the follower's reload would meet a service that has not started yet. */
 static int claim(struct apply *a)
 {
-    int64_t patience_ms = a->o->once ? 0 : CTL_NEVER;
-    if (apply_is_prestart(a->o)) {
-        patience_ms = signals_earlier(a->o->timeout_ms, PRESTART_WAIT_MS);
-    }
-    int64_t deadline_ms = signals_after(signals_later(patience_ms, CLAIM_RETRY_MS));
+    int64_t deadline_ms = signals_after(a->o->once ? CLAIM_RETRY_MS : CTL_NEVER);
     int err = target_claim(&a->target);
     if (err == -CTL_ELOCKED) {
         say("another follower is installing %s", a->target.path);
@@ -299,24 +305,40 @@ static void begin_reload(struct apply *a)
     }
 }
 
-/* Verifies a provisional install, and confirms it on success. The service got the file at its start, and may still be starting. A
- * reload could kill the service then, so neither a reload nor a rollback follows a failure. */
-static bool verify_provisional(struct apply *a, struct buf *cause)
+/* A verification of a service that may still be starting. */
+struct probe {
+    struct monitor *monitor;
+    bool has_change;
+};
+
+/* A newer version must not wait for the verification of this one. */
+static bool is_probe_outdated(void *arg)
 {
-    if (a->o->verify && !run(a, "verify", a->o->verify, a->value, NULL, cause)) {
-        buf_append_str(cause,
-                       "\nthe file of --once stays, since the service may still be starting");
-        a->service = APPLY_SERVICE_STARTING;
-        return false;
-    }
-    if (a->target.claim >= 0) {
-        confirm(a);
-    }
-    a->service = APPLY_SERVICE_UP;
-    return true;
+    struct probe *p = arg;
+    p->has_change = monitor_wait(p->monitor, -1, 0);
+    return p->has_change;
 }
 
-/* False: a stop signal or a change has ended the pause. A newer version must not wait for the verification of this one. */
+/* Returns FOLLOW_ON_SAME if the service is up, FOLLOW_ON_UNVERIFIED, or FOLLOW_ON_ERROR after a change or a stop signal. */
+static enum follow_event probe(struct apply *a, const struct content *value, struct monitor *m,
+                               struct buf *cause)
+{
+    struct probe p = { .monitor = m };
+    const struct script_interrupt interrupt = { m->inotify, is_probe_outdated, &p };
+    struct script_job job = job_of(a, "verify", a->o->verify, value);
+    job.kind = COMMAND_HEALTH;
+    job.interrupt = a->o->once ? NULL : &interrupt;
+    setenv("ZKFS_FILE", a->target.path, 1);
+    bool is_up = run_job(a, &job, cause);
+    if (p.has_change || signals_stop()) {
+        buf_reset(cause);
+        return FOLLOW_ON_ERROR;
+    }
+    a->is_service_down = !is_up;
+    return is_up ? FOLLOW_ON_SAME : FOLLOW_ON_UNVERIFIED;
+}
+
+/* False: a stop signal or a change has ended the pause. */
 static bool pause_until(const struct apply *a, struct monitor *m, int64_t end_ms)
 {
     while (clock_boot_ms() < end_ms && !signals_stop()) {
@@ -327,75 +349,65 @@ static bool pause_until(const struct apply *a, struct monitor *m, int64_t end_ms
     return !signals_stop();
 }
 
-/* FOLLOW_ON_OK leaves the last attempt to apply_install, so that the group's turn records the failure. */
-static enum follow_event await_verification(struct apply *a, struct monitor *m)
+/* Returns as probe. */
+static enum follow_event await_service(struct apply *a, struct monitor *m, struct buf *cause)
 {
     int64_t deadline_ms = a->started_ms + signals_earlier(SERVICE_START_MS, a->o->timeout_ms);
-    int64_t next_ms = a->o->verify ? a->started_ms + a->o->settle_ms : 0;
+    int64_t next_ms = a->started_ms + a->o->settle_ms;
+    enum follow_event event;
     do {
-        if (!pause_until(a, m, next_ms)) {
-            return FOLLOW_ON_ERROR;
-        }
-        struct buf ignored = BUF_EMPTY;
-        bool is_verified = verify_provisional(a, &ignored);
-        buf_fini(&ignored);
-        if (is_verified) {
-            return FOLLOW_ON_SAME;
-        }
+        buf_reset(cause);
+        event = pause_until(a, m, next_ms) ? probe(a, a->value, m, cause) : FOLLOW_ON_ERROR;
         next_ms = signals_after(CTL_RETRY_MS);
-    } while (clock_boot_ms() < deadline_ms);
-    return FOLLOW_ON_OK;
+    } while (event == FOLLOW_ON_UNVERIFIED && clock_boot_ms() < deadline_ms);
+    return event;
 }
 
-static bool verify_installed(struct apply *a)
+/* Whether --once has since installed the value that this follower has rolled back. */
+static bool has_attempted_value(const struct apply *a)
 {
-    struct buf failure = BUF_EMPTY;
-    setenv("ZKFS_FILE", a->target.path, 1);
-    bool is_verified = run(a, "verify", a->o->verify, &a->installed, NULL, &failure);
-    buf_fini(&failure);
-    return is_verified;
+    struct content found;
+    bool has = content_read(&found, a->target.path) == 0 && content_hash(&found) == a->attempted;
+    content_free(&found);
+    return has;
 }
 
-bool apply_probe_service(struct apply *a)
+bool apply_probe_service(struct apply *a, struct monitor *m)
 {
-    if (verify_installed(a)) {
-        say("the service of %s has come up; trying the version again", a->target.path);
-        a->service = APPLY_SERVICE_LATE;
+    struct buf ignored = BUF_EMPTY;
+    bool is_up = probe(a, &a->installed, m, &ignored) == FOLLOW_ON_SAME;
+    bool has_file =
+        is_up && (apply_inspect(a, m, &ignored) == FOLLOW_ON_SAME || has_attempted_value(a));
+    if (is_up) {
+        say("the service of %s has come up%s", a->target.path,
+            has_file ? "" : "; leaving the changed file until SIGHUP or the next version");
     }
-    return a->service == APPLY_SERVICE_LATE;
+    buf_fini(&ignored);
+    return has_file;
 }
 
-void apply_expect_slow_start(struct apply *a)
-{
-    if (a->o->verify && a->installed.count > 0 && !a->only_verifies) {
-        a->start_deadline_ms = signals_after(SLOW_START_MS);
-    }
-}
-
-/* False: as pause_until. */
-static bool await_slow_start(struct apply *a, struct monitor *m)
-{
-    while (clock_boot_ms() < a->start_deadline_ms && !verify_installed(a)) {
-        if (!pause_until(a, m, signals_after(CTL_RETRY_MS))) {
-            return false;
-        }
-    }
-    a->start_deadline_ms = 0;
-    return true;
-}
-
-static enum follow_event finish_provisional(struct apply *a, struct monitor *m)
+/* Verifies a provisional install, and confirms it on success. The service got the file at its start, and may still be starting. A
+ * reload could kill the service then, so neither a reload nor a rollback follows a failure. Nor does a hold, since a slow start
+ * looks like a bad version. */
+static enum follow_event finish_provisional(struct apply *a, struct monitor *m, struct buf *cause)
 {
     int err = claim(a);
     if (err == -CTL_ELOCKED || err == -EINTR) {
         return FOLLOW_ON_ERROR;
     }
-    a->only_verifies = true;
+    enum follow_event event = FOLLOW_ON_SAME;
     if (a->o->verify) {
         target_clear_directory(&a->target);
         begin_reload(a);
+        event = await_service(a, m, cause);
     }
-    return await_verification(a, m);
+    if (event == FOLLOW_ON_UNVERIFIED) {
+        buf_append_str(cause,
+                       "\nthe file of --once stays, since the service may still be starting");
+    } else if (event == FOLLOW_ON_SAME && !err) {
+        confirm(a);
+    }
+    return event;
 }
 
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
@@ -403,9 +415,6 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 {
     const struct ctl_options *o = a->o;
     discard_value(a);
-    if (!await_slow_start(a, m)) {
-        return FOLLOW_ON_ERROR;
-    }
     bool keeps_mode = !apply_has_nothing(a) && (!content_is_directory(source) || o->render);
     if (o->to && o->access.mode < 0 && !keeps_mode) {
         content_restrict(source);
@@ -417,7 +426,7 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
     if (a->loaded == content_hash(a->value) &&
         (!o->to || target_has(&a->target, a->value, &a->installed))) {
         bool is_unverified = o->to && !is_provisional(o) && target_is_provisional(&a->target);
-        return is_unverified ? finish_provisional(a, m) : FOLLOW_ON_SAME;
+        return is_unverified ? finish_provisional(a, m, cause) : FOLLOW_ON_SAME;
     }
     if (o->to) {
         return stage(a, cause);
@@ -471,9 +480,7 @@ static void note_rewritten_files(struct apply *a)
     }
 }
 
-enum reload_result { RELOAD_OK, RELOAD_COMMAND_FAILED, RELOAD_VERIFY_FAILED };
-
-static enum reload_result reload(struct apply *a, const struct content *value, struct buf *cause)
+static bool reload(struct apply *a, const struct content *value, struct buf *cause)
 {
     const struct ctl_options *o = a->o;
     a->loaded = 0;
@@ -482,10 +489,10 @@ static enum reload_result reload(struct apply *a, const struct content *value, s
         begin_reload(a);
     }
     if (o->command && !run(a, "reload", NULL, value, NULL, cause)) {
-        return RELOAD_COMMAND_FAILED;
+        return false;
     }
     if (a->is_first_version && !o->group) {
-        /* At a boot, a start that comes now is not the reload's. It must wait, or it could miss a good version. */
+        /* At a boot, a start that comes now is not the reload's. It must not yield, or it could miss a good version. */
         notice_withdraw(&a->reloading);
     }
     if (o->verify) {
@@ -493,7 +500,7 @@ static enum reload_result reload(struct apply *a, const struct content *value, s
             signals_poll(NULL, 0, end_ms);
         }
         if (!run(a, "verify", o->verify, value, NULL, cause)) {
-            return RELOAD_VERIFY_FAILED;
+            return false;
         }
     }
     if (o->to) {
@@ -502,8 +509,8 @@ static enum reload_result reload(struct apply *a, const struct content *value, s
         a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
-    a->service = APPLY_SERVICE_UP;
-    return RELOAD_OK;
+    a->is_service_down = false;
+    return true;
 }
 
 static void read_installed(struct apply *a)
@@ -514,23 +521,22 @@ static void read_installed(struct apply *a)
     }
 }
 
-/* Appends what became of the host. Returns RELOAD_OK also if there was nothing to reload. */
-static enum reload_result roll_back(struct apply *a, struct buf *result)
+/* Appends what became of the host. */
+static void roll_back(struct apply *a, struct buf *result)
 {
     int err = target_restore(&a->target);
     if (err == -ENOENT) {
         buf_append_str(result, "there is no previous file, so the new one stays");
-        return RELOAD_OK;
+        return;
     }
     if (err) {
         buf_printf(result, "cannot restore the previous file: %s", say_reason(err));
-        return RELOAD_OK;
+        return;
     }
     struct buf failure = BUF_EMPTY;
     read_installed(a);
     buf_append_str(result, "the previous file is restored");
-    enum reload_result reloaded = reload(a, &a->installed, &failure);
-    if (reloaded != RELOAD_OK) {
+    if (!reload(a, &a->installed, &failure)) {
         buf_append_str(result, ", but ");
         buf_append(result, buf_head(&failure), buf_readable(&failure));
     } else if (a->is_overlapped) {
@@ -539,15 +545,10 @@ static enum reload_result roll_back(struct apply *a, struct buf *result)
         buf_append_str(result, " and reloaded");
     }
     buf_fini(&failure);
-    return reloaded;
 }
 
 enum follow_event apply_install(struct apply *a, struct buf *cause)
 {
-    a->was_service_down = false;
-    if (a->only_verifies) {
-        return verify_provisional(a, cause) ? FOLLOW_ON_OK : FOLLOW_ON_SLOW_START;
-    }
     if (a->o->to) {
         if (is_provisional(a->o)) {
             target_mark_provisional(&a->target, a->o->group != NULL);
@@ -563,16 +564,13 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
         read_installed(a); /* not the value: the check may have changed the candidate */
     }
     a->is_overlapped = false;
-    if (a->service == APPLY_SERVICE_LATE) {
-        a->service = APPLY_SERVICE_UP;
-    }
-    enum reload_result result = reload(a, a->value, cause);
-    if (result == RELOAD_OK) {
+    a->attempted = content_hash(a->value);
+    if (reload(a, a->value, cause)) {
         return FOLLOW_ON_OK;
     }
     if (a->o->to) {
         buf_append_str(cause, "\n");
-        a->was_service_down = roll_back(a, cause) == result;
+        roll_back(a, cause);
     }
     return FOLLOW_ON_REJECTED;
 }

@@ -16,13 +16,6 @@
 #include "ctl/install/content.h"
 #include "ctl/install/target.h"
 
-/* A verification that fails while the service is still starting says nothing about the version. */
-enum apply_service {
-    APPLY_SERVICE_UP,
-    APPLY_SERVICE_STARTING, /* no verification has passed since a provisional install */
-    APPLY_SERVICE_LATE,     /* up after a failed install, which this host may repeat once */
-};
-
 struct apply {
     const struct ctl_options *o;
     struct target target;        /* with --to */
@@ -30,24 +23,23 @@ struct apply {
     const struct content *value; /* rendered, or the source; from apply_prepare to apply_discard */
     struct content installed;    /* what apply_inspect expects to find */
     uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
+    uint64_t attempted;          /* hash of the value of the last install */
     char *temporary;             /* without --to: the directory that has the copy of a directory */
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
     bool is_first_version;       /* the source is as the follower found it at its start */
-    bool was_service_down; /* the last install and its rollback have failed at the same step */
-    int64_t started_ms;          /* of the follower, and presumably of its service */
-    int64_t start_deadline_ms;   /* see apply_expect_slow_start; 0: none */
-    int64_t settled_ms;          /* for apply_settle */
-    bool only_verifies;          /* the value is installed already, provisionally (target.h) */
-    bool has_yielded;            /* --once has left the target to a follower */
-    int reloading, rejection;    /* descriptors of notice.h; negative: none */
-    enum apply_service service;
+    bool
+        is_service_down; /* the file of --once has failed a verification, and none has passed since */
+    int64_t started_ms;       /* of the follower, and presumably of its service */
+    int64_t settled_ms;       /* for apply_settle */
+    bool has_yielded;         /* --once has left the target to a follower */
+    int reloading, rejection; /* descriptors of notice.h; negative: none */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o);
 void apply_fini(struct apply *a);
 
 /* FOLLOW_RECOVER. This and apply_prepare wait while another follower changes the target. They yield FOLLOW_ON_ERROR at a stop
- * signal, and with --once when its short wait is over. */
+ * signal, and with --once instead of waiting. */
 enum follow_event apply_recover(struct apply *a);
 /* FOLLOW_PREPARE. Narrows the permissions in source, which must stay unchanged until apply_install has returned. A change
  * that m reports ends the wait for a starting service with FOLLOW_ON_ERROR. */
@@ -55,11 +47,9 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
                                 struct buf *cause);
 /* FOLLOW_INSTALL. A stop signal does not interrupt the install: an unfinished turn would halt the group. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
-/* Verifies a service that is APPLY_SERVICE_STARTING, without a reload. Returns whether the service is up. */
-bool apply_probe_service(struct apply *a);
-/* Another host's slow start holds the version, so this host's service may be starting with the previous file. A reload would fail
- * then, so the next apply_prepare first waits for the service, for some minutes at most. */
-void apply_expect_slow_start(struct apply *a);
+/* Verifies a service that is down, without a reload; a change that m reports interrupts that. Returns whether the service has
+ * come up with a file that the host has not changed. */
+bool apply_probe_service(struct apply *a, struct monitor *m);
 /* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */
 void apply_settle(struct apply *a);
 /* FOLLOW_INSPECT. Watches the compared files. A file that was added to a directory is no change. */
@@ -71,8 +61,8 @@ void apply_discard(struct apply *a);
 
 /* Whether this is --once without a reload and a verification, as before a service's start. */
 bool apply_is_prestart(const struct ctl_options *o);
-/* --once before a service's start leaves the target to a follower that is in a reload, or has rejected the source.
- * Both functions set has_yielded. */
+/* --once before a service's start leaves the target to a follower that is in a reload. In a group it also leaves the target to
+ * one that has rejected the source, and otherwise only warns of that. Both functions set has_yielded. */
 bool apply_yields_to_reload(struct apply *a);
 bool apply_yields_to_rejection(struct apply *a, const struct content *source);
 

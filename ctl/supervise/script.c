@@ -106,9 +106,15 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
 static const char *collect(struct command *c, const struct script_job *job, struct pollfd pipes[2],
                            struct buf *errors)
 {
+    const struct script_interrupt *interrupt = job->interrupt;
     const char *cause = NULL;
     for (bool is_waiting = true; is_waiting;) {
-        command_poll(c, pipes, 2, CTL_NEVER);
+        struct pollfd fds[] = {
+            pipes[0], pipes[1], { .fd = interrupt && !cause ? interrupt->fd : -1, .events = POLLIN }
+        };
+        command_poll(c, fds, 3, CTL_NEVER);
+        bool is_interrupted = (interrupt && fds[2].revents && interrupt->is_due(interrupt->arg)) ||
+                              (job->kind == COMMAND_HEALTH && signals_stop());
         is_waiting = command_step(c);
         if (job->output) {
             drain(&pipes[0], job->output, false);
@@ -120,7 +126,7 @@ static const char *collect(struct command *c, const struct script_job *job, stru
         if (job->output && buf_readable(job->output) > SCRIPT_OUTPUT_BYTES_MAX) {
             cause = "printed more than 64 MiB";
             buf_reset(job->output);
-        } else if (is_waiting && job->kind == COMMAND_HEALTH && signals_stop()) {
+        } else if (is_waiting && is_interrupted) {
             cause = "was interrupted";
         }
         if (cause) {

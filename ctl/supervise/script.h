@@ -11,6 +11,13 @@
 
 enum { SCRIPT_OUTPUT_BYTES_MAX = 64 << 20 };
 
+/* Ends a job early. is_due is called whenever fd is readable, and must read it. */
+struct script_interrupt {
+    int fd;
+    bool (*is_due)(void *arg);
+    void *arg;
+};
+
 struct script_job {
     /* A COMMAND_RELOAD inherits standard output, and its errors are also printed. A stop signal ends a COMMAND_HEALTH. */
     enum command_kind kind;
@@ -20,6 +27,7 @@ struct script_job {
     const struct buf *input; /* NULL: none */
     struct buf *output;      /* collects standard output; NULL: merged with standard error */
     int64_t timeout_ms;
+    const struct script_interrupt *interrupt; /* NULL: none */
 };
 
 /* Runs the job to its end. Returns NULL on success, or else the cause and the last of its errors; the caller frees the text. Sets

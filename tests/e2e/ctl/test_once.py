@@ -28,7 +28,7 @@ def test_service_that_its_follower_restarts_comes_up(bench, ctl, mount, has_grou
     mount.write("conf", b"harm\n")
     await_log(follower, "restored and reloaded")
     assert "has rejected this version" in bench.run(restart).stderr
-    assert ctl.lines("starts") == ["one", "one", "two", "harm", "two", "two"]
+    assert ctl.lines("starts") == ["one", "one", "two", "harm", "two", "two" if has_group else "harm"]
 
 
 @pytest.mark.slow
@@ -45,8 +45,8 @@ def test_hosts_that_boot_with_a_bad_version_report_it_and_take_the_next(bench, c
     assert len(os.listdir(near_state_dir)) == (4 if below else 2)
     for name in "ab":
         ctl.start(*words(name), *FAST, "--verify", f'grep -q good "$ZKFS_FILE{below}"', "--", "true")
-    states = ["failed: verify", "held"]
-    wait_for("both report", lambda: all(any(state in follower.log() for follower in ctl.started) for state in states))
+    for follower in ctl.started:
+        await_log(follower, "failed: verify")
     wait = ["wait", mount / "conf", "--group", mount / "group", "--hosts", 2]
     assert ctl.run(*wait).returncode == 1
     mount.write(f"conf{below}", b"good")
@@ -71,73 +71,82 @@ def test_service_that_is_still_starting_is_verified_once_and_not_reloaded(bench,
         bench.run(["umount", "-l", "etc"])
 
 
-@pytest.mark.slow
-def test_slow_service_is_not_reloaded_and_ends_its_hold_when_it_is_up(bench, ctl, mount, near_state_dir):
-    mount.write("conf", b"good")
-    (near_state_dir / "conf").write_text("old")
-    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
-    slow = [*words, "--to", near_state_dir / "conf"]
-    assert ctl.run(*slow, "--once").returncode == 0
-    follower = ctl.start(*slow, "--verify", "[ -e up ]", "--", "touch", "reloaded")
+def boot_unverified(ctl, mount, *reload):
+    """Starts a host of a group whose service is not up. The short --timeout makes the follower report that early."""
+    words = ["follow", mount / "conf", "--to", "conf", "--group", mount / "group", *FAST]
+    assert ctl.run(*words, "--once").returncode == 0
+    follower = ctl.start(*words, "--timeout", 3, "--verify", "[ -e up ]", "--", *reload)
     await_log(follower, "failed: verify")
-    assert (near_state_dir / "conf").read_text() == "good"
-    other = ctl.start(*words, "--to", "other", "--name", "other", "--", "true")
-    await_log(other, "held")
-    bench.path("used").write_text("old")
-    for name, text in ("fresh", "good"), ("used", "old"):  # their services can start
+    return words, follower
+
+
+def test_slow_service_is_not_reloaded_and_holds_no_host(bench, ctl, mount):
+    mount.write("conf", b"good")
+    bench.sh("printf old | tee conf used")
+    _, follower = boot_unverified(ctl, mount, "touch", "reloaded")
+    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
+    assert ctl.run("wait", mount / "conf", "--group", mount / "group").returncode == 1
+    await_log(ctl.start(*words, "--to", "running", "--name", "running", "--", "true"), "applied")
+    for name in "fresh", "used":
         assert ctl.run(*words, "--to", name, "--name", name, "--once").returncode == 0
-        assert bench.path(name).read_text() == text
+        assert bench.path(name).read_text() == "good"
     bench.path("up").touch()
     await_log(follower, "applied")
-    await_log(other, "applied")
-    assert not bench.path("reloaded").exists()
+    assert bench.path("conf").read_text() == "good" and not bench.path("reloaded").exists()
 
 
-@pytest.mark.slow
-def test_hold_of_a_slow_start_ends_after_a_restart_and_spares_a_host_that_is_up(bench, ctl, mount):
-    def follow(name):
-        return ctl.start(*words, "--to", name, "--name", name, "--verify", f"[ -e {name}.up ]", "--", "true")
-
+@pytest.mark.parametrize("has_group", [False, True], ids=["alone", "group"])
+def test_service_that_cannot_start_gets_the_corrected_version(bench, ctl, mount, has_group):
+    mount.write("conf", b"bad")
+    words, follower = boot_unverified(ctl, mount, "test", "-e", "up")
     mount.write("conf", b"good")
-    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
-    assert [ctl.run(*words, "--to", name, "--name", name, "--once").returncode for name in "ab"] == [0, 0]
-    first = follow("a")
-    await_log(first, "failed: verify")
-    second = follow("b")
-    await_log(second, "held")
-    bench.path("b.up").touch()
-    await_log(second, "applied")
-    first.terminate()
-    bench.sh("touch a.up c.up")
-    for name in "ac":
-        await_log(follow(name), "applied")
+    await_log(follower, "restored, but")
+    assert ctl.run(*(words if has_group else words[:4]), "--once").returncode == 0
+    assert bench.path("conf").read_text() == "good"
+    bench.path("up").touch()
+    await_log(follower, "applied")
 
 
-@pytest.mark.slow
-def test_service_that_starts_under_the_hold_of_a_slow_start_is_reloaded_only_when_it_is_up(bench, ctl, mount):
-    def boot(name):
-        words = ["follow", mount / "conf", "--group", mount / "group", *FAST, "--to", name, "--name", name]
-        bench.path(name).write_text("old")
-        assert ctl.run(*words, "--once").returncode == 0
-        return ctl.start(*words, "--verify", f"touch {name}.tried; [ -e {name}.up ]", "--", "test", "-e", f"{name}.up")
+def test_version_that_arrives_during_a_slow_start_is_applied_after_it(bench, ctl, mount):
+    mount.write("conf", b"one")
+    _, follower = boot_unverified(ctl, mount, "test", "-e", "up")
+    mount.write("conf", b"two")
+    await_log(follower, "restored, but")
+    bench.path("up").touch()
+    await_log(follower, "applied")
+    assert bench.path("conf").read_text() == "two"
 
+
+def test_repair_on_the_host_stays_until_the_next_version(bench, ctl, mount):
+    mount.write("conf", b"bad\n")
+    _, follower = boot_unverified(ctl, mount, "sh", "-c", "cat >>reloads")
+    bench.sh("echo repaired >conf; touch up")
+    await_log(follower, "leaving the changed file")
+    assert ctl.lines("conf") == ["repaired"] and not ctl.lines("reloads")
+    mount.write("conf", b"good\n")
+    await_log(follower, "applied")
+    assert ctl.lines("reloads") == ["good"]
+
+
+@pytest.mark.parametrize("news", ["version", "stop"])
+def test_verification_that_waits_for_the_service_delays_nothing(bench, ctl, mount, news):
+    mount.write("conf", b"bad")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    assert ctl.run(*words, "--once").returncode == 0
+    follower = ctl.start(*words, *FAST, "--timeout", 200, "--verify", "grep -q good || { touch tried; sleep 200; }", "--", "true")
+    wait_for("it verifies", bench.path("tried").exists)
+    if news == "version":
+        mount.write("conf", b"good")
+        await_log(follower, "applied")
+    assert follower.terminate() == 0 and "failed" not in follower.log()
+
+
+def test_version_that_needs_a_restart_is_installed_at_one(bench, ctl, mount):
+    bench.path("conf").write_text("old")
     mount.write("conf", b"new")
-    await_log(boot("a"), "failed: verify")
-    second = boot("b")
-    await_log(second, "held")
-    bench.path("a.up").touch()
-    wait_for(second.log, bench.path("b.tried").exists)
-    bench.path("b.up").touch()
-    await_log(second, "applied")
-    assert bench.path("b").read_text() == "new" and "failed:" not in second.log()
-
-
-def test_output_of_a_verification_does_not_make_its_failure_a_slow_start(bench, ctl, mount):
-    mount.write("conf", b"harm")
-    words = ["follow", mount / "conf", "--group", mount / "group", *FAST]
-    await_log(ctl.start(*words, "--to", "a", "--verify", "echo the service may still be starting; false", "--", "true"), "failed: verify")
-    assert ctl.run(*words, "--to", "b", "--name", "b", "--once").returncode == 1
-    assert not bench.path("b").exists()
+    words = ["follow", mount / "conf", "--to", "conf"]
+    await_log(ctl.start(*words, *FAST, "--", "grep", "-q", "old"), "restored and reloaded")
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
 
 
 def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_start(bench, ctl, mount):
@@ -164,11 +173,12 @@ def test_start_during_the_followers_first_verification_gets_the_new_version(benc
     assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
 
 
-def test_version_that_kills_the_service_is_not_installed_at_its_start(bench, ctl, mount):
+@pytest.mark.parametrize("reload", ["rm up", "rm up; false"])
+def test_version_that_kills_the_service_of_a_group_is_not_installed_at_its_start(bench, ctl, mount, reload):
     bench.sh("printf good >conf; touch up")
     mount.write("conf", b"harm")
-    words = ["follow", mount / "conf", "--to", "conf"]
-    await_log(ctl.start(*words, *FAST, "--verify", "[ -e up ]", "--", "rm", "up"), "restored, but")
+    words = ["follow", mount / "conf", "--to", "conf", "--group", mount / "group"]
+    await_log(ctl.start(*words, *FAST, "--verify", "[ -e up ]", "--", "sh", "-c", reload), "restored, but")
     assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "good"
 
 

@@ -201,7 +201,7 @@ static enum follow_event install(struct host *h)
             return FOLLOW_ON_OK;
         }
         roll_back(h);
-        return below(4) ? FOLLOW_ON_REJECTED : FOLLOW_ON_SLOW_START;
+        return FOLLOW_ON_REJECTED;
     }
     if (is_fault(20)) {
         return FOLLOW_ON_UNWRITABLE;
@@ -233,7 +233,7 @@ static enum follow_event read_source(struct host *h, char *version)
 static enum follow_event prepare(const struct host *h)
 {
     if (h->loaded == value_of(h) && h->disk.installed == value_of(h) && !h->disk.is_unverified) {
-        return FOLLOW_ON_SAME;
+        return is_fault(10) ? FOLLOW_ON_UNVERIFIED : FOLLOW_ON_SAME;
     }
     if (is_fault(30)) {
         return below(2) ? FOLLOW_ON_UNWRITABLE : FOLLOW_ON_ERROR;
@@ -300,8 +300,7 @@ static enum follow_event find_outdated(struct host *h)
 {
     release_turn(h);
     for (int i = 0; i < world.parallel && !h->is_old; i++) {
-        if (report_is_outdated(&world.turns[i].report, h->sm.report.version, h->sm.report.host,
-                               false)) {
+        if (report_is_outdated(&world.turns[i].report, h->sm.report.version)) {
             return lock_turn(h, i) ? FOLLOW_ON_OK : BLOCKED;
         }
     }
@@ -572,7 +571,6 @@ static void test_bad_value_is_bounded_and_good_one_reaches_all(void **state)
     }
     /* The model has a group, no --once, and no second follower of a path. */
     is_reached[FOLLOW_TAKE_TURN][FOLLOW_ON_ALONE] = true;
-    is_reached[FOLLOW_CHECK_TURNS][FOLLOW_ON_ALONE] = true;
     is_reached[FOLLOW_RECOVER][FOLLOW_ON_ERROR] = true;
     for (struct follow f = { .state = FOLLOW_RECOVER }; f.state < FOLLOW_DONE; f.state++) {
         for (int event = 0; event < FOLLOW_EVENT_COUNT && f.state != FOLLOW_CONFIRM; event++) {
@@ -602,26 +600,11 @@ static void test_follower_without_a_group_confirms_its_source_and_has_no_turn(vo
     assert_int_equal(f.turn.state, REPORT_NONE);
 }
 
-static void test_install_beside_a_hold_records_no_turn(void **state)
-{
-    (void)state;
-    struct follow f;
-    follow_init(&f, "host");
-    f.state = FOLLOW_CHECK_TURNS;
-    follow_step(&f, FOLLOW_ON_ALONE, NULL);
-    follow_step(&f, FOLLOW_ON_OK, NULL);
-    assert_int_equal(f.state, FOLLOW_INSTALL);
-    follow_step(&f, FOLLOW_ON_OK, NULL);
-    assert_int_equal(f.outcome, FOLLOW_APPLIED);
-    assert_int_equal(f.turn.state, REPORT_NONE);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bad_value_is_bounded_and_good_one_reaches_all),
         cmocka_unit_test(test_follower_without_a_group_confirms_its_source_and_has_no_turn),
-        cmocka_unit_test(test_install_beside_a_hold_records_no_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
