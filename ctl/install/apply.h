@@ -27,8 +27,7 @@ struct apply {
     char *temporary;             /* without --to: the directory that has the copy of a directory */
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
     bool is_first_version;       /* the source is as the follower found it at its start */
-    bool
-        is_service_down; /* the file of --once has failed a verification, and none has passed since */
+    bool is_service_down;     /* no verification has passed since the file of --once failed one */
     int64_t started_ms;       /* of the follower, and presumably of its service */
     int64_t settled_ms;       /* for apply_settle */
     bool has_yielded;         /* --once has left the target to a follower */

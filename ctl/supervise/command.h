@@ -41,8 +41,8 @@ struct command_result {
     int status; /* like a shell's $?; CHILD_RUNNING if the wait was given up before the command ended */
     enum ending_cause cause;
     int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    bool was_denied;     /* a process could not be signalled; a message has said so */
-    bool has_survivor; /* the wait was given up, and a process still runs */
+    bool was_denied;           /* a process could not be signalled; a message has said so */
+    bool has_survivor;         /* the wait was given up, and a process still runs */
 };
 
 /* A stop signal on its way to the jobs that a shell of the command waits for. */
