@@ -204,14 +204,6 @@ static enum follow_event review_hold(struct follower *f)
     return conclude(f, err, "read", f->group.turns);
 }
 
-/* A failure beside a service that was down already says nothing about the version. */
-static enum follow_event survey(const struct follower *f)
-{
-    bool holds_none =
-        f->o->group && (f->apply.is_service_down || group_runs_elsewhere(&f->group, &f->sm.report));
-    return holds_none ? FOLLOW_ON_OK : FOLLOW_ON_NONE;
-}
-
 static enum follow_event find_outdated_turn(struct follower *f)
 {
     int err = f->o->group ? group_take_outdated_turn(&f->group, f->sm.report.version) : -ENOENT;
@@ -246,10 +238,7 @@ static enum follow_event report(struct follower *f)
 {
     enum follow_verdict verdict = follow_verdict(&f->sm);
     group_release_turn(&f->group);
-    /* The start of a service that was down may try the version. */
-    bool is_down = f->sm.outcome == FOLLOW_FAILED && f->apply.is_service_down;
-    apply_note_rejection(&f->apply,
-                         verdict == FOLLOW_VERDICT_REJECTED && !is_down ? &f->source : NULL);
+    apply_note_rejection(&f->apply, verdict == FOLLOW_VERDICT_REJECTED ? &f->source : NULL);
     apply_discard(&f->apply);
     if (verdict != FOLLOW_VERDICT_INSTALLED) {
         /* The report is about another version. But if the source returns to the installed one, a change needs a reload. */
@@ -292,13 +281,12 @@ static enum follow_event await_change(struct follower *f, int64_t deadline_ms)
 
 static enum follow_event idle(struct follower *f)
 {
-    if (!f->apply.is_service_down) {
+    if (!f->apply.awaits_service) {
         return await_change(f, CTL_NEVER);
     }
-    if (apply_probe_service(&f->apply, &f->monitor) && f->sm.outcome == FOLLOW_FAILED) {
-        return FOLLOW_ON_HANGUP;
-    }
-    return await_change(f, signals_after(CTL_RETRY_MS));
+    return apply_probe_service(&f->apply, &f->monitor)
+               ? FOLLOW_ON_HANGUP
+               : await_change(f, signals_after(CTL_RETRY_MS));
 }
 
 /* --once waits only for what time can mend, and at most for --timeout. */
@@ -367,7 +355,8 @@ static enum follow_event perform(struct follower *f, struct buf *detail)
     case FOLLOW_INSTALL:
         return apply_install(&f->apply, detail);
     case FOLLOW_SURVEY:
-        return survey(f);
+        return group && group_runs_elsewhere(&f->group, &f->sm.report) ? FOLLOW_ON_OK
+                                                                       : FOLLOW_ON_NONE;
     case FOLLOW_INSPECT:
     case FOLLOW_INSPECT_CHANGED:
         if (group && !f->o->once) {

@@ -35,7 +35,7 @@ enum follow_state {
     FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
     FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */
     FOLLOW_INSTALL,     /* with reload and rollback: OK, REJECTED, UNWRITABLE */
-    FOLLOW_SURVEY,      /* finds whether a hold would protect no host: OK, NONE */
+    FOLLOW_SURVEY,      /* applies report_runs_on_all_others: OK, NONE */
     FOLLOW_END_TURN,    /* as RECORD */
     FOLLOW_ABORT_TURN,  /* as RECORD, after UNWRITABLE */
     FOLLOW_INSPECT,     /* compares the installed file with what was installed: SAME, CHANGED */
@@ -59,7 +59,7 @@ enum follow_event {
     FOLLOW_ON_UNREADABLE,
     FOLLOW_ON_UNWRITABLE,
     FOLLOW_ON_REJECTED,
-    FOLLOW_ON_UNVERIFIED, /* --once has installed the version, and its service is not up */
+    FOLLOW_ON_UNVERIFIED, /* --once has installed the version, and no verification has passed */
     FOLLOW_ON_HELD,
     FOLLOW_ON_CHANGED,
     FOLLOW_ON_ERROR,

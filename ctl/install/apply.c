@@ -125,7 +125,8 @@ bool apply_yields_to_rejection(struct apply *a, const struct content *source)
         notice_exists(a->target.path, content_hash(source))) {
         a->has_yielded = a->o->group != NULL;
         say("the follower of %s has rejected this version; %s", a->target.path,
-            a->has_yielded ? "leaving the file to it" : "without --group it is installed anyway");
+            a->has_yielded ? "leaving the file to it (without --group, --once installs it)"
+                           : "without --group it is installed anyway");
     }
     return a->has_yielded;
 }
@@ -334,7 +335,6 @@ static enum follow_event probe(struct apply *a, const struct content *value, str
         buf_reset(cause);
         return FOLLOW_ON_ERROR;
     }
-    a->is_service_down = !is_up;
     return is_up ? FOLLOW_ON_SAME : FOLLOW_ON_UNVERIFIED;
 }
 
@@ -363,22 +363,13 @@ static enum follow_event await_service(struct apply *a, struct monitor *m, struc
     return event;
 }
 
-/* Whether --once has since installed the value that this follower has rolled back. */
-static bool has_attempted_value(const struct apply *a)
-{
-    struct content found;
-    bool has = content_read(&found, a->target.path) == 0 && content_hash(&found) == a->attempted;
-    content_free(&found);
-    return has;
-}
-
 bool apply_probe_service(struct apply *a, struct monitor *m)
 {
     struct buf ignored = BUF_EMPTY;
     bool is_up = probe(a, &a->installed, m, &ignored) == FOLLOW_ON_SAME;
-    bool has_file =
-        is_up && (apply_inspect(a, m, &ignored) == FOLLOW_ON_SAME || has_attempted_value(a));
+    bool has_file = is_up && apply_inspect(a, m, &ignored) == FOLLOW_ON_SAME;
     if (is_up) {
+        a->awaits_service = false;
         say("the service of %s has come up%s", a->target.path,
             has_file ? "" : "; leaving the changed file until SIGHUP or the next version");
     }
@@ -402,6 +393,7 @@ static enum follow_event finish_provisional(struct apply *a, struct monitor *m, 
         event = await_service(a, m, cause);
     }
     if (event == FOLLOW_ON_UNVERIFIED) {
+        a->awaits_service = true;
         buf_append_str(cause,
                        "\nthe file of --once stays, since the service may still be starting");
     } else if (event == FOLLOW_ON_SAME && !err) {
@@ -415,6 +407,7 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
 {
     const struct ctl_options *o = a->o;
     discard_value(a);
+    a->awaits_service = false;
     bool keeps_mode = !apply_has_nothing(a) && (!content_is_directory(source) || o->render);
     if (o->to && o->access.mode < 0 && !keeps_mode) {
         content_restrict(source);
@@ -509,7 +502,6 @@ static bool reload(struct apply *a, const struct content *value, struct buf *cau
         a->settled_ms = o->command && !o->verify ? signals_after(o->settle_ms) : 0;
     }
     a->loaded = content_hash(value);
-    a->is_service_down = false;
     return true;
 }
 
@@ -564,7 +556,6 @@ enum follow_event apply_install(struct apply *a, struct buf *cause)
         read_installed(a); /* not the value: the check may have changed the candidate */
     }
     a->is_overlapped = false;
-    a->attempted = content_hash(a->value);
     if (reload(a, a->value, cause)) {
         return FOLLOW_ON_OK;
     }

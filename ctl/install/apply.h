@@ -23,15 +23,14 @@ struct apply {
     const struct content *value; /* rendered, or the source; from apply_prepare to apply_discard */
     struct content installed;    /* what apply_inspect expects to find */
     uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
-    uint64_t attempted;          /* hash of the value of the last install */
     char *temporary;             /* without --to: the directory that has the copy of a directory */
     bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
     bool is_first_version;       /* the source is as the follower found it at its start */
-    bool is_service_down;     /* no verification has passed since the file of --once failed one */
-    int64_t started_ms;       /* of the follower, and presumably of its service */
-    int64_t settled_ms;       /* for apply_settle */
-    bool has_yielded;         /* --once has left the target to a follower */
-    int reloading, rejection; /* descriptors of notice.h; negative: none */
+    bool awaits_service;         /* since apply_prepare has yielded FOLLOW_ON_UNVERIFIED */
+    int64_t started_ms;          /* of the follower, and presumably of its service */
+    int64_t settled_ms;          /* for apply_settle */
+    bool has_yielded;            /* --once has left the target to a follower */
+    int reloading, rejection;    /* descriptors of notice.h; negative: none */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o);
@@ -46,7 +45,7 @@ enum follow_event apply_prepare(struct apply *a, struct content *source, struct 
                                 struct buf *cause);
 /* FOLLOW_INSTALL. A stop signal does not interrupt the install: an unfinished turn would halt the group. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
-/* Verifies a service that is down, without a reload; a change that m reports interrupts that. Returns whether the service has
+/* Verifies the awaited service, without a reload; a change that m reports interrupts that. Returns whether the service has
  * come up with a file that the host has not changed. */
 bool apply_probe_service(struct apply *a, struct monitor *m);
 /* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */

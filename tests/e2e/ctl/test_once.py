@@ -95,26 +95,25 @@ def test_slow_service_is_not_reloaded_and_holds_no_host(bench, ctl, mount):
     assert bench.path("conf").read_text() == "good" and not bench.path("reloaded").exists()
 
 
-@pytest.mark.parametrize("has_group", [False, True], ids=["alone", "group"])
-def test_service_that_cannot_start_gets_the_corrected_version(bench, ctl, mount, has_group):
+def test_service_that_cannot_start_gets_the_corrected_version_outside_the_group(bench, ctl, mount):
     mount.write("conf", b"bad")
     words, follower = boot_unverified(ctl, mount, "test", "-e", "up")
     mount.write("conf", b"good")
     await_log(follower, "restored, but")
-    assert ctl.run(*(words if has_group else words[:4]), "--once").returncode == 0
+    assert ctl.run(*words[:4], "--once").returncode == 0
     assert bench.path("conf").read_text() == "good"
     bench.path("up").touch()
-    await_log(follower, "applied")
+    assert ctl.run("wait", mount / "conf", "--group", mount / "group", "--retry").returncode == 0
 
 
-def test_version_that_arrives_during_a_slow_start_is_applied_after_it(bench, ctl, mount):
-    mount.write("conf", b"one")
-    _, follower = boot_unverified(ctl, mount, "test", "-e", "up")
-    mount.write("conf", b"two")
+def test_failed_reload_holds_the_group_even_if_no_verification_has_passed(bench, ctl, mount):
+    """The service may have been running, with a dependency down."""
+    mount.write("conf", b"good")
+    words, follower = boot_unverified(ctl, mount, "false")
+    mount.write("conf", b"harm")
     await_log(follower, "restored, but")
-    bench.path("up").touch()
-    await_log(follower, "applied")
-    assert bench.path("conf").read_text() == "two"
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "good"
+    await_log(ctl.start(*words[:2], *words[4:], "--to", "other", "--name", "other", "--", "true"), "held")
 
 
 def test_repair_on_the_host_stays_until_the_next_version(bench, ctl, mount):
