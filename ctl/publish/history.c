@@ -186,10 +186,7 @@ static int create_protected(const struct history *h, const char *path, const str
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     err = fd < 0 ? -errno : protect_like(fd, &h->protection);
     if (!err) {
-        err = files_write(fd, buf_head(bytes), buf_readable(bytes));
-    }
-    if (!err && fsync(fd) != 0) {
-        err = -errno;
+        err = files_write_and_sync(fd, bytes);
     }
     files_close(fd);
     return err;

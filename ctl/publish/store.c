@@ -51,17 +51,29 @@ static int fill_temporary(int fd, const struct buf *bytes, const struct protecti
     return err ? err : files_write(fd, buf_head(bytes), buf_readable(bytes));
 }
 
+/* If this host has removed, renamed or replaced the file, fsync succeeds and stores nothing at the path. */
+static bool is_at_path(int fd, const char *path)
+{
+    struct stat opened;
+    struct stat named;
+    return fstat(fd, &opened) == 0 && opened.st_nlink > 0 && lstat(path, &named) == 0 &&
+           opened.st_ino == named.st_ino;
+}
+
 /* A file with a scratch name has no znode until fsync, and an editor's swap file has none even then. */
 static int store_renamed(int fd, const char *path)
 {
     if (fsync(fd) != 0) {
         return -errno;
     }
-    if (listxattr(path, NULL, 0) == 0) {
-        unlink(path);
-        return -EINVAL;
+    if (listxattr(path, NULL, 0) != 0) {
+        return 0;
     }
-    return 0;
+    if (!is_at_path(fd, path)) {
+        return -EIO;
+    }
+    unlink(path);
+    return -EINVAL;
 }
 
 /* With O_EXCL the mount would create the znode empty, and followers could install that. The close comes last, so that
@@ -93,10 +105,7 @@ static int create_in_place(const char *path, const struct buf *bytes,
 {
     int fd =
         open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, before ? before->mode & 0777 : 0666);
-    int err = fd < 0 ? -errno : files_write(fd, buf_head(bytes), buf_readable(bytes));
-    if (!err && fsync(fd) != 0) {
-        err = -errno;
-    }
+    int err = fd < 0 ? -errno : files_write_and_sync(fd, bytes);
     files_close(fd);
     return err;
 }
@@ -156,15 +165,6 @@ static int overwrite(int fd, const struct buf *bytes, size_t old_len)
         return -errno;
     }
     return fsync(fd) == 0 ? 0 : -errno;
-}
-
-/* If this host has removed, renamed or replaced the file, fsync succeeds and stores nothing at the path. */
-static bool is_at_path(int fd, const char *path)
-{
-    struct stat opened;
-    struct stat named;
-    return fstat(fd, &opened) == 0 && opened.st_nlink > 0 && lstat(path, &named) == 0 &&
-           opened.st_ino == named.st_ino;
 }
 
 int store_replace(const char *path, const struct file_value *expected, const struct buf *bytes)

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import random
+import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -67,6 +68,37 @@ def test_new_file_raises_close_write_on_the_publishers_host(ctl, mount):
     watcher = mount.watch("", events=["close_write"])
     assert ctl.run("publish", "-", mount / "conf", stdin="new").returncode == 0
     watcher.wait("conf", "CLOSE_WRITE")
+
+
+@contextlib.contextmanager
+def publish_stopped_after(bench, ctl, call, path):
+    """Stops the publisher after its first such system call on the file, until the block ends."""
+    bench.path("source").write_bytes(b"new")
+    strace = ["strace", "-D", "-o", "trace", "-P", path, "-e", f"inject={call}:signal=SIGSTOP:when=1", "-E", "LSAN_OPTIONS=detect_leaks=0"]
+    publisher = ctl.start("publish", "source", path, prefix=strace)
+    wait_for("the publisher has stopped", lambda: "--- stopped by SIGSTOP ---" in ctl.lines("trace"))
+    try:
+        yield publisher
+    finally:
+        os.kill(publisher.pid, signal.SIGCONT)
+
+
+def test_value_is_stored_after_a_local_rename_over_the_file(bench, ctl, mount, zk):
+    mount.write("conf", b"old")
+    with publish_stopped_after(bench, ctl, "lseek", mount / "conf") as publisher:
+        bench.run(["sed", "-i", "", mount / "conf"])
+    assert publisher.wait() == 0 and zk.get("/conf")[0] == b"new"
+
+
+def test_refused_creation_keeps_the_file_of_another_program(bench, ctl, mount):
+    swap = mount / ".conf.swp"
+    with publish_stopped_after(bench, ctl, "fsync", swap) as publisher:
+        swap.unlink()
+        swap.write_bytes(b"the editor's")
+    await_log(publisher, "cannot create")
+    assert swap.read_bytes() == b"the editor's"
+    swap.unlink()
+    assert publisher.wait() == 69
 
 
 def test_directory_gets_its_first_data(ctl, new_mount, zk):
