@@ -193,7 +193,7 @@ static bool search_for_writes(struct zab *z, struct fork_point point)
 {
     enum fork_locks locks = was_standalone(z) ? FORK_LOCKS_IGNORED : FORK_LOCKS_COUNT;
     const struct fork_search search = { point, z->history.logged_zxid, z->tree->last_zxid,
-                                        z->tree->digest };
+                                        z->tree->digest, locks };
     if (memcmp(&search, &z->fork.clean_search, sizeof(search)) == 0) {
         return false;
     }

@@ -24,6 +24,7 @@ struct fork_search {
     struct fork_point point;
     int64_t logged_zxid, applied_zxid;
     uint64_t digest;
+    int64_t locks; /* enum fork_locks; this width leaves no padding for memcmp */
 };
 
 /* What a server knows of the other side. */
