@@ -24,6 +24,7 @@ struct export_run {
     int64_t znode_count;
     int64_t ephemeral_count;
     int64_t typed_count; /* containers and TTL znodes */
+    int64_t changed_count; /* znodes with a version other than 0 */
     bool is_inexact;
 };
 
@@ -225,12 +226,21 @@ static void note_quotas(struct history_tool *t)
     char *path = xasprintf(QUOTA_ROOT "%s", strcmp(t->path, "/") == 0 ? "" : t->path);
     const struct znode *top = data_tree_find(t->replay.tree, slice_of_str(path));
     for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
-        const struct slice name = { (const uint8_t *)n->name, n->name_len };
-        if (n != top && slice_eq_str(name, QUOTA_LIMITS_NAME)) {
+        if (n != top && slice_eq_str(znode_name(n), QUOTA_LIMITS_NAME)) {
             note_quota(t, n);
         }
     }
     free(path);
+}
+
+static void note_versions(struct export_run *e)
+{
+    if (e->changed_count > 0) {
+        history_tool_note(&e->tool,
+                          "the export does not keep the version of %" PRId64
+                          " changed znode%s; Kafka and Solr rely on versions",
+                          e->changed_count, e->changed_count == 1 ? "" : "s");
+    }
 }
 
 /* ---- the walk, without recursion: a path may have 500,000 components ------------------------- */
@@ -246,15 +256,10 @@ struct stack {
     size_t cap;
 };
 
-static struct slice name_of(const struct znode *n)
-{
-    return (struct slice){ (const uint8_t *)n->name, n->name_len };
-}
-
 static int compare_descending(const void *a, const void *b)
 {
-    return export_compare_paths(name_of(((const struct visit *)b)->node),
-                                name_of(((const struct visit *)a)->node));
+    return export_compare_paths(znode_name(((const struct visit *)b)->node),
+                                znode_name(((const struct visit *)a)->node));
 }
 
 static void push_children(struct stack *s, const struct znode *n, size_t path_len)
@@ -284,6 +289,7 @@ static void put_znode(struct export_run *e, const struct znode *n, struct slice 
                                          export_sequence(stat.cversion, stat.num_children) };
     e->znode_count++;
     e->typed_count += n->stat.ephemeral_owner != 0;
+    e->changed_count += stat.version != 0;
     if (!export_put_znode(&e->tool.out, &record)) {
         e->is_inexact = true;
         history_tool_note(&e->tool,
@@ -340,6 +346,7 @@ static bool run(struct export_run *e)
     put_subtree(e, top);
     if (e->at.kind != POINT_NONE) {
         note_emptied_parent(t, top, past.time_ms);
+        note_versions(e);
     }
     note_quotas(t);
     if (e->typed_count > 0) {

@@ -24,8 +24,7 @@ static uint64_t digest_quotas(const struct data_tree *t)
     uint64_t sum = 0;
     const struct znode *top = data_tree_find(t, slice_of_str(QUOTA_ROOT));
     for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
-        if (slice_eq_str((struct slice){ (const uint8_t *)n->name, n->name_len },
-                         QUOTA_LIMITS_NAME)) {
+        if (slice_eq_str(znode_name(n), QUOTA_LIMITS_NAME)) {
             sum += znode_digest(n->body_crc, &n->stat);
         }
     }

@@ -71,6 +71,11 @@ int64_t ephemeral_owner_ttl(int64_t ephemeral_owner);
 struct znode_stat znode_stat_derive(const struct persisted_stat *p, int32_t data_len,
                                     int32_t num_children);
 
+static inline struct slice znode_name(const struct znode *n)
+{
+    return (struct slice){ (const uint8_t *)n->name, n->name_len };
+}
+
 /* Returns the node after n in a pre-order walk of the subtree at top; NULL at its end. */
 static inline const struct znode *znode_next_below(const struct znode *top, const struct znode *n)
 {

@@ -43,7 +43,7 @@ static void copy_children(const struct data_tree *t, struct znode_view *v, const
 {
     const struct znode *child = first_child_to_show(t, v, n);
     for (; child && v->child_count < ZNODE_VIEW_CHILDREN; child = child->next_sibling) {
-        put_slice(&v->children, (struct slice){ (const uint8_t *)child->name, child->name_len });
+        put_slice(&v->children, znode_name(child));
         put_int(&v->children, child->num_children);
         v->child_count++;
     }

@@ -278,6 +278,18 @@ def test_export_counts_the_znodes_that_lose_their_type(bench, own):
     assert "2 container or TTL znodes are exported as persistent" in tool(bench, server.config, "export", "/a").stderr
 
 
+def test_export_of_a_past_point_counts_the_znodes_that_lose_their_version(bench, own):
+    server = own()
+    zk = server.client()
+    zk.create("/a/unchanged", makepath=True)
+    zk.create("/a/ephemeral", ephemeral=True)
+    zk.set("/a/ephemeral", b"changed")
+    zxid = zk.set("/a", b"changed").mzxid
+    assert "does not keep the version of 1 changed znode;" in tool(bench, server.config, "export", f"--at={zxid:#x}", "/a").stderr
+    assert "version" not in tool(bench, server.config, "export", f"--before={zxid:#x}", "/a").stderr
+    assert "version" not in tool(bench, server.config, "export", "/a").stderr
+
+
 def test_export_at_a_time(bench, own):
     server = own()
     zk = server.client(timeout=NEVER_MS / 1000)
