@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A group and a queue with hosts of the last release among them."""
+"""A group and a queue with hosts of an earlier release among them."""
 import contextlib
 import re
 
@@ -7,7 +7,7 @@ import pytest
 
 from harness.bench import BIN, DROPPED_SAVE
 from harness.ctl import Ctl
-from harness.releases import RELEASES, program_of
+from harness.releases import program_of, releases_since
 
 
 @pytest.fixture
@@ -15,10 +15,10 @@ def server_kind():
     return "zkserver"
 
 
-@pytest.fixture
-def hosts(new_mount):
+@pytest.fixture(params=releases_since("7b2e13f2"))
+def hosts(request, new_mount):
     """The zkfsctl and the mount of each host, by name."""
-    old = program_of(RELEASES[-1], "zkfs").parent
+    old = program_of(request.param, "zkfs").parent
     programs = {"old1": old, "new1": BIN, "old2": old, "new2": BIN}
     return {name: (folder / "zkfsctl", new_mount(name, program=folder / "zkfs")) for name, folder in programs.items()}
 
