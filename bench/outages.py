@@ -17,6 +17,7 @@ from loads import JVM
 from markdown_table import table
 from programs import say
 
+KINDS = ("zkserver", "apache")
 ROUNDS = 3
 DEFAULT_SESSION_S = 10
 # The servers' settings, the session timeout, and the faults.
@@ -71,7 +72,7 @@ def bench_outages(bench: Bench) -> dict[str, Any]:
     bench.expect_log(r" (WARN|ERROR) ")
     result: dict[str, Any] = {}
     for number, (settings, session_s, faults) in enumerate(SETUPS):
-        for kind in ("zkserver", "apache"):
+        for kind in KINDS:
             ensemble = Ensemble(bench, (kind,) * 3, name=f"{kind}{number}-", jvm=JVM, **settings)
             try:
                 ensemble.start()
@@ -85,7 +86,7 @@ def bench_outages(bench: Bench) -> dict[str, Any]:
 
 
 def describe_outages(result: dict[str, Any]) -> str:
-    rows = [[fault, *(f"{ms:,.0f}" for kind in ("zkserver", "apache") for ms in times[kind])] for fault, times in result.items()]
+    rows = [[fault, *(f"{ms:,.0f}" for kind in KINDS for ms in times[kind])] for fault, times in result.items()]
     head = ["the mount's server, to the next write; median, ms", "zkserver", "with a lock", "Apache", "with a lock"]
     text: str = table(head, rows)
     return text
