@@ -146,7 +146,7 @@ def test_publisher_without_a_history_restores_after_an_outage(bench, ctl, mount,
 
 @pytest.mark.long("three rollouts for each request")
 @pytest.mark.parametrize("value, status, left, state", [("good", 0, "good", "applied"), ("bad and longer", 1, "the old", "restored")])
-def test_same_command_finishes_after_a_kill_at_any_request(bench, ctl, mount, tapped, tap, zk, value, status, left, state):
+def test_same_command_finishes_after_a_kill_at_any_request(tap, bench, ctl, mount, tapped, zk, value, status, left, state):
     mount.write("conf", b"the old")
     start_followers(ctl, mount, "a")
     bench.path("base").write_text("the old")
