@@ -238,13 +238,10 @@ static bool is_base_half_replaced(const struct publish *p)
             (p->has_group && file_value_is_padded(current, &p->base, &p->value)));
 }
 
-/* A new file precedes its entry, since its copy is protected like it. The followers of a deleted file still have its last value. */
+/* A new file precedes its entry, since its copy is protected like it. It has no previous value: the followers of a deleted file
+ * may have a later one than the newest copy. */
 static enum publish_state record_creation(struct publish *p)
 {
-    const struct publish_copy *last = recent_copy(&p->round, 0);
-    if (!file_value_equals(&last->value, &p->value)) {
-        set_previous(p, last->number, &last->value);
-    }
     p->effect = PUBLISH_STORED;
     p->entry = append(&p->round, &p->value, p->author, HISTORY_PENDING, p->message);
     return PUBLISH_PREPARE;

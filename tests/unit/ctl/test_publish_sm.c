@@ -273,14 +273,14 @@ static void test_first_value_is_stored_once_and_logged_after_a_fault_at_any_step
     }
 }
 
-static void test_rejected_value_of_a_deleted_file_gives_way_to_the_last_one(void **state)
+static void test_rejected_value_of_a_deleted_file_brings_no_old_copy_back(void **state)
 {
     struct world w = { .history = PUBLISH_KEEPS_HISTORY };
     (void)state;
     run(&w, "good", NONE, 0);
     w.file[0] = '\0';
     assert_int_equal(run(&w, "bad", NONE, 0), PUBLISH_REJECTED);
-    assert_string_equal(w.file, "good");
+    assert_string_equal(w.file, "bad");
     buf_fini(&w.log);
 }
 
@@ -307,7 +307,7 @@ int main(void)
         cmocka_unit_test(test_padding_does_not_make_the_base_stale),
         cmocka_unit_test(test_first_value_stays_and_equal_bytes_are_only_retried),
         cmocka_unit_test(test_first_value_is_stored_once_and_logged_after_a_fault_at_any_step),
-        cmocka_unit_test(test_rejected_value_of_a_deleted_file_gives_way_to_the_last_one),
+        cmocka_unit_test(test_rejected_value_of_a_deleted_file_brings_no_old_copy_back),
         cmocka_unit_test(test_next_value_ends_an_interrupted_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
