@@ -68,6 +68,16 @@ static char *join_names(const char *dir, const char *names)
     return buf_take_str(&path);
 }
 
+/* Whether this is the file of dir_data=. */
+static bool has_znode_of_parent(const char *file, const char *znode)
+{
+    char above[PATH_MAX] = "";
+    char *parent = files_parent(file);
+    ssize_t len = getxattr(parent, "user.zk.path", above, sizeof(above) - 1);
+    free(parent);
+    return len > 0 && strcmp(above, znode) == 0;
+}
+
 static int resolve(struct place *p, const char *existing, const char *missing)
 {
     struct stat st;
@@ -87,7 +97,9 @@ static int resolve(struct place *p, const char *existing, const char *missing)
     }
     p->device = st.st_dev;
     p->path = join_names(p->existing, missing);
-    p->znode = join_names(znode, missing);
+    /* A missing file of dir_data= looks like a child, so an existing one gets the same name. */
+    bool is_dir_data = S_ISREG(st.st_mode) && has_znode_of_parent(p->existing, znode);
+    p->znode = join_names(znode, is_dir_data ? files_base_name(p->existing) : missing);
     return p->path ? 0 : -ENOENT;
 }
 

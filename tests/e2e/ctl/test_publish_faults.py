@@ -108,6 +108,14 @@ def test_directory_gets_its_first_data(ctl, new_mount, zk):
     assert zk.get("/app")[0] == b"new" and zk.get_children("/app") == []
 
 
+def test_data_of_a_directory_have_one_history_whether_they_exist_or_not(ctl, new_mount, zk):
+    zk.create("/app/child", makepath=True)
+    mount = new_mount(options=["dir_data=_data"])
+    for value in "first", "second":
+        assert ctl.run("publish", "-", mount / "app/_data", "--history", mount / "history", stdin=value).returncode == 0
+    assert zk.get("/app")[0] == b"second"
+
+
 def test_file_that_appears_just_before_the_creation_is_kept(tap, ctl, tapped, zk):
     zk.create("/app", None)
     tap.on_request = lambda asked: asked[0] == rawzk.MULTI and not zk.exists("/app/conf") and zk.create("/app/conf", b"plain")
