@@ -236,3 +236,27 @@ def test_reload_unit_reloads_restarts_or_starts(fleet):
         done = host.run(f"zkfs-reload-unit {words}", check=False)
         assert done.returncode == status and text in done.stderr
     host.shut_down()
+
+
+def test_reload_unit_obeys_requirements_and_a_queued_stop(fleet):
+    oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=test ! -e /broken-%j\n"
+    needs = "[Unit]\nRequires=a\\x2db-disk.service\nAfter=a\\x2db-disk.service\nRequisite=key.service\n"
+    follower = "ExecStop=sh -c 'until systemctl list-jobs | grep web; do sleep 0.1; done; zkfs-reload-unit web 2>/said'\n[Unit]\nAfter=web.service\n"
+    fleet.install({r"a\x2db-disk.service": oneshot, "key.service": oneshot, "web.service": oneshot + needs, "follower.service": oneshot + follower})
+    host = fleet.hosts[0]
+    host.boot()
+    for change, cause in ("true", "requires key.service"), ("systemctl start key; touch /broken-disk", r"cannot start a\x2db-disk.service"):
+        done = host.run(f"{change}; zkfs-reload-unit web || systemctl is-active web", check=False)
+        assert done.stdout == "inactive\n" and cause in done.stderr
+    assert host.run(r"rm /broken-disk; zkfs-reload-unit web; systemctl is-active web 'a\x2db-disk'").stdout.split() == ["active"] * 2
+    host.run("systemctl start follower; systemctl --no-block stop follower; systemctl stop web; grep 'is being stopped' /said; ! systemctl is-active web")
+    host.shut_down()
+
+
+def test_reload_unit_starts_a_service_that_exits_at_its_reload(fleet):
+    reload = "ExecReload=sh -c 'kill -HUP $MAINPID; while [ -e /proc/$MAINPID ]; do sleep 0.1; done'\n"
+    fleet.install({"web.service": "[Service]\nType=exec\nExecStart=sleep infinity\n" + reload})
+    host = fleet.hosts[0]
+    host.boot()
+    host.run("systemctl start web; zkfs-reload-unit web; systemctl is-active web")
+    host.shut_down()
