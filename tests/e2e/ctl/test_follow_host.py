@@ -159,6 +159,23 @@ def test_follower_without_a_reload_leaves_the_installed_file_untouched(ctl, moun
     assert (target.stat().st_ctime_ns, os.listxattr(target)) == (int(ctl.lines("ctime")[0].replace(".", "")), [])
 
 
+def test_file_installed_beside_another_install_wakes_its_watcher_again(ctl, mount, near_state_dir):
+    """A path unit that watches both files misses the second change during its job."""
+
+    def follow(name, verify):
+        (near_state_dir / name).write_text("old")
+        mount.write(name, b"new")
+        return ctl.start("follow", mount / name, "--to", near_state_dir / name, "--group", mount / f"{name}.group", "--settle", "20ms", "--verify", verify)
+
+    first = follow("first", f"echo begun >log; until [ -e {near_state_dir}/go ]; do sleep 0.02; done")
+    ctl.await_lines("log", ["begun"])
+    target = near_state_dir / "second"
+    await_log(follow("second", f"stat -c %.9Z {target} >ctime"), "applied")
+    (near_state_dir / "go").touch()
+    await_log(first, "applied")
+    assert target.stat().st_ctime_ns > int(ctl.lines("ctime")[0].replace(".", "")) and not os.listxattr(target)
+
+
 def test_restored_file_and_the_next_version_each_get_a_later_second(bench, ctl, mount):
     bench.path("conf").write_text("good")
     mount.write("conf", b"harm")
@@ -189,15 +206,26 @@ def test_rollback_does_not_sleep_and_the_next_process_gets_a_later_second(bench,
 
     def restores_ahead():
         assert ctl.run(*words).returncode == 1
-        stat = bench.path("conf").stat()
-        assert stat.st_mtime_ns <= bench.path("loaded").stat().st_mtime_ns
-        return stat.st_ctime_ns < stat.st_mtime_ns
+        return bench.path("loaded").stat().st_mtime_ns < bench.path("conf").stat().st_mtime_ns
 
     wait_for("a rollback within the rejected file's second", restores_ahead)
     mount.write("conf", b"next")
     assert ctl.run(*words).returncode == 0
     rejected, restored, corrected = map(int, ctl.lines("mtimes")[-3:])
     assert rejected < restored < corrected
+
+
+def test_rollback_passes_a_verification_that_compares_times(bench, ctl, mount):
+    words = ["follow", "--once", mount / "conf", "--to", "conf", "--settle", 0, "--verify", "test ! conf -nt loaded"]
+    bench.path("conf").write_text("good")
+    mount.write("conf", b"harm")
+
+    def reloads_twice():
+        bench.path("loaded").write_text("")
+        assert "restored and reloaded" in ctl.run(*words, "--", "sh", "-c", "grep good >>loaded").stderr
+        return ctl.lines("loaded") == ["good", "good"]
+
+    wait_for("a reload precedes the restored file's mtime", reloads_twice)
 
 
 @pytest.mark.parametrize(("verify", "outcome"), [("false", "the file of the unfinished turn stays"), ("true", "applied")])
