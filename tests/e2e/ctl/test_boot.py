@@ -253,6 +253,15 @@ def test_reload_unit_obeys_requirements_and_a_queued_stop(fleet):
     host.shut_down()
 
 
+def test_reload_unit_waits_for_a_requirement_that_is_starting(fleet):
+    oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=sh -c '%s'\n"
+    fleet.install({"disk.service": oneshot % "sleep 2; touch /ready", "web.service": oneshot % "test -e /ready" + "[Unit]\nRequires=disk.service\n"})
+    host = fleet.hosts[0]
+    host.boot()
+    host.run("systemctl --no-block start disk; zkfs-reload-unit web")
+    host.shut_down()
+
+
 def test_reload_unit_starts_a_service_that_exits_at_its_reload(fleet):
     reload = "ExecReload=sh -c 'kill -HUP $MAINPID; while [ -e /proc/$MAINPID ]; do sleep 0.1; done'\n"
     fleet.install({"web.service": "[Service]\nType=exec\nExecStart=sleep infinity\n" + reload})
