@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "ctl/install/notice.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -73,22 +72,5 @@ bool notice_exists(const char *target, uint64_t subject)
     int fd = open_directory(target);
     bool exists = has_other(fd, target, subject);
     files_close(fd);
-    return exists;
-}
-
-bool notice_exists_beside(const char *target, uint64_t subject)
-{
-    int fd = open_directory(target);
-    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-    if (!dir) {
-        files_close(fd);
-        return false;
-    }
-    bool exists = false;
-    for (const struct dirent *e = readdir(dir); e && !exists; e = readdir(dir)) {
-        exists =
-            strcmp(e->d_name, files_base_name(target)) != 0 && has_other(fd, e->d_name, subject);
-    }
-    closedir(dir);
     return exists;
 }

@@ -20,7 +20,5 @@ int notice_post_alone(const char *target, uint64_t subject);
 void notice_withdraw(int *fd);
 /* Whether a follower has posted the subject; false if unknown. */
 bool notice_exists(const char *target, uint64_t subject);
-/* The same for any other target in that directory. */
-bool notice_exists_beside(const char *target, uint64_t subject);
 
 #endif

@@ -159,20 +159,14 @@ def test_follower_without_a_reload_leaves_the_installed_file_untouched(ctl, moun
     assert (target.stat().st_ctime_ns, os.listxattr(target)) == (int(ctl.lines("ctime")[0].replace(".", "")), [])
 
 
-def test_file_installed_beside_another_install_wakes_its_watcher_again(ctl, mount, near_state_dir):
+def test_file_installed_beside_another_change_wakes_its_watcher_again(ctl, mount, near_state_dir):
     """A path unit that watches both files misses the second change during its job."""
-
-    def follow(name, verify):
-        (near_state_dir / name).write_text("old")
-        mount.write(name, b"new")
-        return ctl.start("follow", mount / name, "--to", near_state_dir / name, "--group", mount / f"{name}.group", "--settle", "20ms", "--verify", verify)
-
-    first = follow("first", f"echo begun >log; until [ -e {near_state_dir}/go ]; do sleep 0.02; done")
-    ctl.await_lines("log", ["begun"])
-    target = near_state_dir / "second"
-    await_log(follow("second", f"stat -c %.9Z {target} >ctime"), "applied")
-    (near_state_dir / "go").touch()
-    await_log(first, "applied")
+    target = near_state_dir / "conf"
+    target.write_text("one")
+    (near_state_dir / "other").write_text("edited")
+    mount.write("conf", b"two")
+    words = ["follow", mount / "conf", "--to", target, "--group", mount / "group", "--settle", "20ms", "--timeout", "1h"]
+    await_log(ctl.start(*words, "--verify", f"stat -c %.9Z {target} >ctime"), "applied")
     assert target.stat().st_ctime_ns > int(ctl.lines("ctime")[0].replace(".", "")) and not os.listxattr(target)
 
 
@@ -215,17 +209,12 @@ def test_rollback_does_not_sleep_and_the_next_process_gets_a_later_second(bench,
     assert rejected < restored < corrected
 
 
-def test_rollback_passes_a_verification_that_compares_times(bench, ctl, mount):
-    words = ["follow", "--once", mount / "conf", "--to", "conf", "--settle", 0, "--verify", "test ! conf -nt loaded"]
-    bench.path("conf").write_text("good")
-    mount.write("conf", b"harm")
-
-    def reloads_twice():
-        bench.path("loaded").write_text("")
-        assert "restored and reloaded" in ctl.run(*words, "--", "sh", "-c", "grep good >>loaded").stderr
-        return ctl.lines("loaded") == ["good", "good"]
-
-    wait_for("a reload precedes the restored file's mtime", reloads_twice)
+def test_failed_rollback_reloads_only_once(bench, ctl, mount):
+    """Each further restart counts towards the service's start limit."""
+    bench.path("conf").write_text("good\n")
+    mount.write("conf", b"harm\n")
+    done = ctl.run("follow", "--once", mount / "conf", "--to", "conf", "--settle", 0, "--verify", "false", "--", "sh", "-c", "cat >>loaded")
+    assert done.returncode == 1 and ctl.lines("loaded") == ["harm", "good"]
 
 
 @pytest.mark.parametrize(("verify", "outcome"), [("false", "the file of the unfinished turn stays"), ("true", "applied")])
