@@ -20,7 +20,7 @@ static const char log_name[] = "log";
 
 void history_dir_init(struct history *h, const struct place *dir, const struct place *file)
 {
-    *h = (struct history){ .dir = dir->path, .file = file->path, .lock = -1 };
+    *h = (struct history){ .dir = dir->path, .file = file, .lock = -1 };
     h->log = xasprintf("%s/%s", dir->path, log_name);
     h->file_name = history_log_name_file(dir->znode, file->znode);
 }
@@ -128,6 +128,26 @@ int history_load(struct history *h, int lock, struct publish_round *round)
     return err;
 }
 
+/* The history is the only record of how a deleted directory above the file was protected. */
+static int check_missing_parent(const struct history *h, const char *model)
+{
+    char *parent = files_parent(h->file->path);
+    char *stricter = NULL;
+    int err = 0;
+    if (access(parent, F_OK) != 0) {
+        err = report("check the protection of", parent,
+                     protect_find_stricter(model, h->file->existing, &stricter));
+    }
+    if (stricter) {
+        say("%s is missing, and would be less protected than %s; create and restrict it first",
+            parent, stricter);
+        err = -EACCES;
+    }
+    free(stricter);
+    free(parent);
+    return err;
+}
+
 int history_read_last_protection(const struct history *h, const struct publish_round *round,
                                  struct protection *out)
 {
@@ -135,6 +155,9 @@ int history_read_last_protection(const struct history *h, const struct publish_r
     const char *path = access(copy, F_OK) != 0 && errno == ENOENT ? h->log : copy;
     int err = protect_read(path, out);
     err = report("copy the ACL of", path, !err && protection_is_masked(out) ? -EACCES : err);
+    if (!err) {
+        err = check_missing_parent(h, path);
+    }
     free(copy);
     return err;
 }
@@ -144,18 +167,18 @@ int history_read_last_protection(const struct history *h, const struct publish_r
 static int read_protection(struct history *h)
 {
     free(h->protection.acl);
-    int err = protect_read(h->file, &h->protection);
+    int err = protect_read(h->file->path, &h->protection);
     if (err) {
-        return report("read the ACL of", h->file, err == -ENOENT ? -ESTALE : err);
+        return report("read the ACL of", h->file->path, err == -ENOENT ? -ESTALE : err);
     }
     if (protection_is_masked(&h->protection)) {
         say("cannot copy the ACL of %s to its history: the server masks the digests, because this "
             "mount lacks the permission 'a'",
-            h->file);
+            h->file->path);
         return -EACCES;
     }
     char *stricter;
-    err = protect_find_stricter(h->file, h->dir, &stricter);
+    err = protect_find_stricter(h->file->path, h->dir, &stricter);
     if (stricter) {
         say("the history %s is less protected than %s; keep it in that directory, or give it the "
             "same ACL, owner and mode",

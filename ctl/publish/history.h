@@ -13,7 +13,8 @@
 
 /* All zero is good for history_dir_fini. */
 struct history {
-    const char *dir, *file;       /* of the caller's places */
+    const char *dir;              /* of the caller's place */
+    const struct place *file;     /* the caller's */
     char *log;                    /* its path */
     char *file_name;              /* as the log names the file */
     int lock;                     /* the caller's descriptor */
@@ -27,7 +28,7 @@ void history_dir_fini(struct history *h);
 /* Reads the log and the recent copies into the round. Returns -EINVAL if the directory is not a history of this file. */
 int history_load(struct history *h, int lock, struct publish_round *round);
 /* Reads how the file was protected when it was last published: like the newest copy or, without that, like the log. The caller frees
- * out->acl, also after a failure. */
+ * out->acl, also after a failure. Returns -EACCES if the file's directory is missing, and would be less protected than the history. */
 int history_read_last_protection(const struct history *h, const struct publish_round *round,
                                  struct protection *out);
 /* Writes the round's new copies and then its log, and deletes expired copies. A refusal leaves the directory as it was. */

@@ -130,6 +130,34 @@ def test_deleted_file_returns_as_it_was_last_published(ctl, new_mount, zk, acl, 
     assert zk.get_acls("/conf")[0] == zk.get_acls("/history/3")[0] == wanted and zk.exists("/conf").aversion == 0
 
 
+@pytest.mark.parametrize("mode, acl", [(0o700, "world:anyone:cdrwa"), (0o755, "ip:127.0.0.1:cdrwa")])
+def test_deleted_directory_does_not_return_less_protected(ctl, new_mount, zk, mode, acl):
+    def create_private(name):
+        (mount / name).mkdir(mode)
+        os.setxattr(mount / name, "user.zk.acl", acl.encode())
+
+    mount = new_mount(options=["posix"])
+    words = [mount / "app/etc/conf", "--history", mount / "vault/history"]
+    create_private("app")
+    create_private("vault")
+    assert ctl.run("publish", "-", *words, stdin="secret").returncode == 0
+    zk.delete("/app", recursive=True)
+    undo = ["publish", mount / "vault/history/1", *words]
+    done = ctl.run(*undo)
+    assert done.returncode == 69 and f"less protected than {mount / 'vault'};" in done.stderr and not zk.exists("/app")
+    create_private("app")
+    assert ctl.run(*undo).returncode == 0 and zk.get("/app/etc/conf")[0] == b"secret"
+
+
+@pytest.mark.parametrize("options", [[], ["posix"], ["umask=077"], ["acl=ip:127.0.0.1:cdrwa"]], ids=str)
+def test_deleted_directory_with_the_defaults_returns(ctl, new_mount, zk, options):
+    mount = new_mount(options=options)
+    for value in "one", "two":
+        assert ctl.run("publish", "-", mount / "app/conf", "--history", mount / "history", stdin=value).returncode == 0
+        assert zk.get("/app/conf")[0] == value.encode()
+        zk.delete("/app", recursive=True)
+
+
 def test_open_file_returns_with_the_acl_of_the_mount(ctl, mount, new_mount, zk):
     assert ctl.run(*words_of(mount), stdin="open").returncode == 0
     zk.delete("/conf")
