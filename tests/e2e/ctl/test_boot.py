@@ -262,6 +262,18 @@ def test_reload_unit_waits_for_a_requirement_that_is_starting(fleet):
     host.shut_down()
 
 
+def test_reload_unit_keeps_a_requirement_that_stops_when_unneeded(fleet):
+    oneshot = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=%s\n[Unit]\n"
+    web = oneshot % "systemctl is-active disk" + "Requires=disk.service\nAfter=disk.service\n"
+    fleet.install({"disk.service": oneshot % "true" + "StopWhenUnneeded=yes\n", "web.service": web})
+    fleet.install({"early.service": oneshot % "zkfs-reload-unit web" + "Before=web.service\nWants=web.service\n"})
+    host = fleet.hosts[0]
+    host.boot()
+    for command in "zkfs-reload-unit web", "zkfs-reload-unit web", "systemctl stop web; systemctl start early":
+        assert host.run(f"{command}; systemctl is-active web disk").stdout.split() == ["active"] * 2
+    host.shut_down()
+
+
 def test_reload_unit_starts_a_service_that_exits_at_its_reload(fleet):
     reload = "ExecReload=sh -c 'kill -HUP $MAINPID; while [ -e /proc/$MAINPID ]; do sleep 0.1; done'\n"
     fleet.install({"web.service": "[Service]\nType=exec\nExecStart=sleep infinity\n" + reload})
