@@ -143,7 +143,9 @@ def main():
     options.out.mkdir(parents=True, exist_ok=True)
     saved = options.out / "bench.json"
     results = json.loads(saved.read_text()) if saved.exists() else {}
-    results["machine"] = machine()  # before anything is written here, which would make the commit a dirty one
+    here = machine()  # before anything is written here, which would make the commit a dirty one
+    if not options.parts or results.get("machine", here)["processors"] == here["processors"]:
+        results["machine"] = here  # otherwise the heading still describes the parts that are kept
     complaints = []
     if not options.busy:
         require_idle()
@@ -154,8 +156,9 @@ def main():
         if not options.busy:
             require_idle()
         remark = ", on a machine that may have been busy" if options.busy else ""
+        remark += f", on {here['processors']}" if results["machine"] != here else ""
         remark += f", beside {apache.describe()}" if part in PARTS_WITH_THE_NEWEST_APACHE else ""
-        results.setdefault("commits", {})[part] = results["machine"]["commit"] + remark
+        results.setdefault("commits", {})[part] = here["commit"] + remark
         saved.write_text(json.dumps(results, indent=1) + "\n")
     write_report(results, options.out)
     print((options.out / "RESULTS.md").read_text())
