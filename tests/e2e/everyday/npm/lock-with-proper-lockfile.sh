@@ -6,15 +6,17 @@ const options = { stale: 2000, update: 1000 };
 (async () => {
     const release = await lockfile.lock("tree/etc/app.conf", options);
     console.log("held");
-    if (process.argv[2]) return; // and never given back
-    await new Promise(done => setTimeout(done, 4000));
+    while (process.argv[2] && !require("fs").existsSync(process.argv[2])) {
+        await new Promise(done => setTimeout(done, 50));
+    }
     await release();
     console.log("released");
 })().catch(error => console.log(error.code));
 END
-node "$TMPDIR/lock.js" > "$TMPDIR/said" &
+node "$TMPDIR/lock.js" "$TMPDIR/tried" > "$TMPDIR/said" &
 soon grep held "$TMPDIR/said"
 sleep 2.5
 (cd "$THERE" && node "$TMPDIR/lock.js")
+touch "$TMPDIR/tried"
 wait
 cat "$TMPDIR/said"
