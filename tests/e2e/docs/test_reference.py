@@ -22,7 +22,7 @@ def read_manual(*pages):
 
 def documented_metrics(section):
     """The names in the first column of the section's tables."""
-    text = (REPO / "docs/monitoring.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
+    text = (REPO / "docs/reference/metrics.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
     return {name for cell in re.findall(r"^\| (`[^|]*) \|", text, re.M) for name in re.findall(r"`(\w+)`", cell)}
 
 
