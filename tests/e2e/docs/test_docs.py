@@ -156,7 +156,8 @@ def is_a_test(name, sources):
 def test_each_guarantee_and_exception_has_a_test():
     """If this fails after an edit of a page, add or adapt the entry in tests/e2e/mount/guarantees.txt."""
     pages = {page.name: page.read_text() for page in REPO.glob("docs/mount/*.md")}
-    items = list_items("\n".join(pages.values()))
+    reference = [page.read_text() for page in REPO.glob("docs/reference/*.md")]
+    items = list_items("\n".join([*pages.values(), *reference]))
     rules = list_items(pages["semantics.md"] + pages["corner-cases.md"].split("\n## Unknown callers\n")[0])
     listed = (REPO / "tests/e2e/mount/guarantees.txt").read_text()
     entries = re.findall(r"^(?:  - )?([^#\s].*)\n    ", listed, re.M)

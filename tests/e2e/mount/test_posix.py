@@ -45,4 +45,4 @@ def test_document_is_the_programs_output():
     same = [row for row in rows if row.endswith("| as POSIX | as POSIX |")]
     assert read_calls(text) == [row for row in rows if row not in same]
     default, posix = (sum(row.split("|")[column] == " as POSIX " for row in rows) for column in (-3, -2))
-    assert f"Of {len(rows)} cases, {default} are as POSIX by default, and {posix} with `-o posix`." in text
+    assert f"Of {len(rows)} tested cases, {default} conform with the default options, and {posix} conform with `-o posix`." in text

@@ -122,25 +122,25 @@ EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
         "mount/corner-cases.md",
-        "| `-o direct_io` | before 6.6 otherwise | ENODEV |",
+        "| `-o direct_io` | before Linux 6.6, in all other cases | fail with ENODEV |",
         lambda f: is_refused_mapping(f, "direct_io"),
     ),
     Excuse(
         "no-shared-mapping-during-a-change",
         "mount/corner-cases.md",
-        "for reading, while the file is not being changed; otherwise ENODEV",
+        "work for reading while the file is not being changed, and otherwise fail with ENODEV",
         lambda f: is_refused_mapping(f, "page_cache") and was_being_changed(f),
     ),
     Excuse(
         "page_cache-reader-in-an-older-version",
         "mount/corner-cases.md",
-        "and while a `page_cache` reader is in an older version",
+        "With `-o page_cache`, the data can also be cut short or padded while a reader is partway through an older version",
         lambda f: reads_pages_beside_an_older_version(f) and is_cut_or_padded(f),
     ),
     Excuse(
         "page_cache-pages-of-an-emptied-file",
         "mount/corner-cases.md",
-        "`copy_file_range` can return the earlier version until the descriptor's next `read`",
+        "`copy_file_range` can keep returning the earlier version until the program next calls `read` on that descriptor",
         reads_pages_of_an_emptied_file,
     ),
     Excuse(
@@ -154,7 +154,7 @@ EXCUSES = [
     Excuse(
         "bind-mount-of-uncached-bytes",
         "mount/corner-cases.md",
-        "A read fails with ESTALE if the mount has not cached those bytes, as when the file was not read since its last change.",
+        "Reading through the bind mount fails with ESTALE if the mount had not cached the last contents of the file.",
         lambda f: holds(f, "bind") and f.held.displaced_by and not f.held.is_cached and failed_with(f, errno.ESTALE),
     ),
     Excuse(
@@ -166,25 +166,25 @@ EXCUSES = [
     Excuse(
         "path-through-a-directory-removed-remotely",
         "mount/corner-cases.md",
-        "A call whose path leads through the directory during that removal can fail with ESTALE instead of ENOENT.",
+        "While another client is removing a directory, a call on a path below it can fail with ESTALE instead of ENOENT.",
         lambda f: f.check == "poll" and f.got == -errno.ESTALE and f.held.stale_reads <= f.held.lost_parents,
     ),
     Excuse(
         "target-renamed-over-its-link",
         "mount/corner-cases.md",
-        "While the link's own target is renamed over it, a call can fail with ENOENT.",
+        "While the file that a link points to is being renamed over the link itself, a call on the link can fail with ENOENT.",
         lambda f: f.check == "poll" and f.got == -errno.ENOENT and f.held.missing_reads <= f.held.lost_targets,
     ),
     Excuse(
         "exclusive-create-is-empty-first",
         "mount/semantics.md",
-        "`cp` to a new name creates an empty file first, as does every open with O_EXCL.",
+        "an `open` with O_EXCL creates an empty file first, and `cp` uses that flag when it copies to a new name.",
         lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
         "new-file-is-empty-on-its-host",
         "mount/semantics.md",
-        "A new file is the exception on the writer's own host, which can read it while it is being written",
+        "A new file is an exception: programs on the writer's own host can read it while it is still being written",
         lambda f: polled_empty(f, lambda step: step.host == f.held.step.host or creates_exclusively(step)),
     ),
     Excuse(
