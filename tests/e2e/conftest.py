@@ -18,7 +18,7 @@ import pytest
 pytest.register_assert_rewrite("harness")  # so that its assertions, too, say what they compared
 
 from harness import namespaces, privileges, reaper, selection
-from harness.bench import REPO, RUN, Bench, run_token
+from harness.bench import BIN, REPO, RUN, Bench, run_token
 from harness.certificates import Authority
 from harness.complaints import complaints
 from harness.ensemble import Ensemble
@@ -162,6 +162,19 @@ def shared_apache(scratch):
         running["server"].stop()
         complaints = running["bench"].close()
         assert not complaints, complaints
+
+
+@pytest.fixture
+def checkout(bench):
+    """A private copy of what make run and make stop need, with the programs under test as its build. It lacks
+    most sources, so make must be told not to build."""
+    copy = bench.path("checkout")
+    (copy / "build/rel").mkdir(parents=True)
+    names = ["Makefile", "mk", "scripts", "server/main.c", "cli/main.c", "mountd/main.c"]
+    bench.run(["cp", "-a", "--parents", *names, copy], cwd=REPO)
+    for name in ("build/bin", "build/rel/bin"):
+        (copy / name).symlink_to(BIN)
+    return copy
 
 
 @pytest.fixture

@@ -1,15 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The first steps of every ZooKeeper tutorial, with the clients that people have, on both servers
-and from both sides: a ZooKeeper client and a shell in the mount."""
+"""The quick start of the README, and the first steps of every ZooKeeper tutorial. Those steps run with the clients that
+people have, on both servers and from both sides: a ZooKeeper client and a shell in the mount."""
 import pytest
 from kazoo.exceptions import NoNodeError
 
 from harness.apaches_shell import zkcli
+from harness.pages import read_blocks
+from harness.transcript import Shell
 from harness.waiting import NO_FILE, wait_for, wait_for_reply
 
 pytestmark = pytest.mark.apache_versions
 
 C_CLI = "/usr/lib/zookeeper/bin/cli_mt"
+
+
+def test_the_quick_start_of_the_readme(bench, checkout, new_network):
+    """Each line must print what its comment promises. The host has its own network, so that port 2181 is free."""
+    *lines, last = read_blocks("README.md")[0][1].splitlines()
+    assert lines[0].startswith("make run ") and lines[-1].startswith("make stop ") and last.startswith("make test ")
+    assert any("CLOSE_WRITE" in line for line in lines)
+    shell = Shell(bench, [*new_network(["host"])["host"].prefix, "bash", "--norc", "--noprofile"])
+    try:
+        shell.take(f"cd {checkout}")
+        # MAKE=true leaves out the build. The README's pause only gives inotifywait time to set its watch.
+        shell.take('make() { command make MAKE=true "$@"; }')
+        shell.take("sleep() { until grep -qs ^inotify /proc/$!/fdinfo/*; do command sleep 0.02; done; }")
+        for line in lines:
+            command = line.partition("#")[0].strip()
+            shell.take(command, "..." if command.startswith("make ") else line.partition("# prints: ")[2])
+        assert not (checkout / "mnt").is_mount()
+        shell.leave()
+    finally:
+        shell.kill()
+        bench.run(["make", "stop"], cwd=checkout)
 
 
 def test_kazoo_creates_reads_sets_and_deletes(zk):

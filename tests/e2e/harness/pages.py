@@ -39,6 +39,11 @@ ELSEWHERE = {
     'zkserver restore "$(zkserver snapshot)"': ("tests/e2e/server/test_upkeep.py", 'tool("restore", tool("snapshot")[1].strip())'),
     "make run": ("tests/e2e/mount/test_life.py", "bench.run(MAKE_RUN"),
     "make stop": ("tests/e2e/mount/test_life.py", '["make", "stop"'),
+    **dict.fromkeys(
+        ["echo hello > mnt/", "build/bin/zkcli get /greeting", "inotifywait -q -e close_write mnt/",
+         "build/bin/zkcli set /greeting", "cat mnt/"],
+        ("tests/e2e/docs/test_quick_start.py", 'read_blocks("README.md")'),
+    ),
     "export PATH=": ("tests/e2e/harness/machines.py", '"PATH": '),
     "apt install ./build/deb": ("tests/packages/story", "dpkg -i ./*.deb"),
     "make install": ("tests/e2e/install/test_install.py", 'make("install"'),
