@@ -208,6 +208,14 @@ def test_the_readme_leads_to_every_page():
     assert set(pages) - set(linked) == set()
 
 
+def test_the_index_leads_to_every_page():
+    """docs/README.md lists the guide and the reference."""
+    linked = {f"docs/{path}" for path in re.findall(r"\]\(([^)#]+)\)", (REPO / "docs/README.md").read_text())}
+    pages = {page for page in PAGES if re.fullmatch(r"docs/(mount/|server/|reference/)?[^/]+", page)}
+    assert "docs/reference/compatibility.md" in pages
+    assert pages - linked == {"docs/README.md"}
+
+
 def test_pages_that_installed_files_name_are_there():
     """Users also keep copies of the units and manifests of earlier releases."""
     patterns = ["docs/man/*", "debian/*.service", "debian/examples/*", "containers/*", "examples/**/*.y*ml"]
