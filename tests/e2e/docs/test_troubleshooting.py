@@ -20,10 +20,10 @@ STRINGS = re.compile(r'(?:"(?:[^"\\\n]|\\.)*"\s*)+')
 
 
 def read_topics():
-    """{heading: [(message, name of the error number or "")]} of the tables whose first column is a message."""
-    topics = [topic for topic in (REPO / PAGE).read_text().split("\n## ") if "\n| message |" in topic]
-    rows = r"^\| `(.+?)`(?: \((E[A-Z]+)\))? \|"
-    return {topic.split("\n")[0]: re.findall(rows, topic, re.M) for topic in topics}
+    """{heading: [(message, name of the error number or "")]} of the sections that have messages as subheadings."""
+    topics = [topic for topic in (REPO / PAGE).read_text().split("\n## ") if "\n### `" in topic]
+    entries = r"^### `(.+?)`(?: \((E[A-Z]+)\))?$"
+    return {topic.split("\n")[0]: re.findall(entries, topic, re.M) for topic in topics}
 
 
 def as_pattern(message):
