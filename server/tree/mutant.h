@@ -22,6 +22,9 @@ enum zab_mutant {
     MUTANT_E5,  /* a leader does not step aside for a follower that is ahead */
     MUTANT_E6,  /* a leader serves before a quorum has its history */
     MUTANT_E8,  /* an epoch goes on when its zxids are used up */
+    MUTANT_E10, /* a learner keeps dialling an elected server that votes in a later round */
+    MUTANT_E11, /* an unreachable winner without a txn votes for itself again */
+    MUTANT_E12, /* the reconnect pause keeps growing while one leader after another fails */
     MUTANT_F1,  /* who starts with another zoo.cfg takes its members for those in force */
     MUTANT_F2,  /* a leader begins an epoch for the members in its file without a quorum of the old ones */
     MUTANT_F8,  /* a member record that is older than the data is trusted */

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules that end a stalled election (E10 to E12), and the waits that must stay (E13 to E15). */
+#include "tests/unit/zab_world.h"
+
+enum { SYNC_MS = SYNC_TICKS * TICK_MS, FINALIZE_MS = 200, LONG_TICKS = 300 };
+
+#define LAST_ZXID 0x40000000a
+
+static const struct zab_start without_txn = { 0 };
+
+static void hear_vote(struct fixture *f, int64_t from, int64_t leader, int64_t round)
+{
+    const struct zab *z = &f->z;
+    hear(f, from,
+         (struct notification){ STATE_LOOKING, leader, z->history.logged_zxid, round,
+                                z->current_epoch, 0, SLICE_NULL });
+}
+
+static void lengthen_limits(struct fixture *f)
+{
+    f->z.config.sync_limit_ticks = LONG_TICKS;
+    f->z.config.init_limit_ticks = 2 * LONG_TICKS;
+}
+
+/* ---- a learner that is connecting ------------------------------------------------------------ */
+
+/* Server 1 elects server 3 in round 2, and dials it. */
+static void elect_the_third(struct fixture *f)
+{
+    init(f, 1, at_4_10);
+    lengthen_limits(f);
+    hear_vote(f, 3, 3, 2);
+    tick(f, FINALIZE_MS);
+    assert_int_equal(f->z.role, STATE_FOLLOWING);
+    f->link = f->z.learner.link;
+}
+
+static void test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t from;
+        int64_t round;
+        bool is_connected;
+        enum server_state role;
+    } cases[] = {
+        { 3, 3, false, STATE_LOOKING },   { 3, 2, false, STATE_FOLLOWING },
+        { 3, 1, false, STATE_FOLLOWING }, { 2, 3, false, STATE_FOLLOWING },
+        { 3, 3, true, STATE_FOLLOWING },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        elect_the_third(&f);
+        if (cases[i].is_connected) {
+            step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.link });
+        }
+        hear_vote(&f, cases[i].from, 3, cases[i].round);
+        assert_int_equal(f.z.role, cases[i].role);
+        fini(&f);
+    }
+}
+
+static void test_E13_a_learner_dials_until_sync_limit(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_third(&f);
+    for (int i = 1; i < LONG_TICKS; i++) {
+        step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.z.learner.link });
+        tick(&f, TICK_MS);
+        assert_true(find(&f, ZAB_DO_CONNECT) >= 0);
+    }
+    tick(&f, TICK_MS);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
+/* ---- a winner that nobody reaches ------------------------------------------------------------ */
+
+/* Server 3 wins round 1 by the vote of the given server. */
+static void win(struct fixture *f, int64_t voter)
+{
+    hear_vote(f, voter, 3, 1);
+    tick(f, FINALIZE_MS);
+    assert_int_equal(f->z.role, STATE_LEADING);
+}
+
+/* After syncLimit the voter begins round 3 with this zxid, and the winner steps down. */
+static void be_given_up_by(struct fixture *f, int64_t voter, int64_t zxid)
+{
+    tick(f, SYNC_MS);
+    hear(f, voter, (struct notification){ STATE_LOOKING, voter, zxid, 3, 0, 0, SLICE_NULL });
+    assert_int_equal(f->z.role, STATE_LOOKING);
+}
+
+static void test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 3, without_txn);
+    win(&f, 1);
+    be_given_up_by(&f, 1, 0);
+    hear_vote(&f, 1, 1, 3);
+    tick(&f, FINALIZE_MS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    assert_int_equal(f.z.learner.leader_sid, 1);
+    fini(&f);
+}
+
+static void test_E11_the_vote_for_a_substitute_ends_after_sync_limit(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 3, without_txn);
+    win(&f, 1);
+    be_given_up_by(&f, 1, 0);
+    tick(&f, SYNC_MS - 1);
+    assert_int_equal(f.z.election.proposal.leader, 1);
+    tick(&f, 1);
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    fini(&f);
+}
+
+static void test_E11_a_voter_that_cannot_lead_is_no_substitute(void **state)
+{
+    (void)state;
+    enum flaw { WEIGHT_ZERO, NO_DATABASE, UNRESOLVED, FLAWS };
+    for (enum flaw flaw = 0; flaw < FLAWS; flaw++) {
+        struct fixture f;
+        init(&f, 3, without_txn);
+        win(&f, 1);
+        if (flaw == WEIGHT_ZERO) {
+            f.z.ensemble.active->servers[0].weight = 0;
+        } else if (flaw == UNRESOLVED) {
+            step(&f, (struct zab_event){ .type = ZAB_ON_MISSING, .missing = { 1, true } });
+        }
+        be_given_up_by(&f, 1, flaw == NO_DATABASE ? -1 : 0);
+        assert_int_equal(f.z.election.proposal.leader, 3);
+        fini(&f);
+    }
+}
+
+static void test_E11_a_winner_with_a_txn_has_no_substitute(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 3, at_4_10);
+    win(&f, 1);
+    be_given_up_by(&f, 1, 0);
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    fini(&f);
+}
+
+static void test_E14_a_winner_keeps_its_claim_while_its_voter_dials(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 3, at_4_10);
+    lengthen_limits(&f);
+    win(&f, 1);
+    for (int i = 1; i < LONG_TICKS; i++) {
+        tick(&f, TICK_MS);
+        hear(&f, 2, (struct notification){ STATE_LOOKING, 2, 0, 1, 0, 0, SLICE_NULL });
+        assert_int_equal(f.z.role, STATE_LEADING);
+    }
+    fini(&f);
+}
+
+/* Server 2 passes on the vote for server 3. It has left that round, so there is no quorum. */
+static void test_E15_a_voter_keeps_a_candidate_that_gets_no_quorum(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 1, at_4_10);
+    hear(&f, 2, (struct notification){ STATE_LOOKING, 3, LAST_ZXID + 1, 1, 4, 0, SLICE_NULL });
+    hear_vote(&f, 2, 2, 1);
+    for (int i = 0; i < LONG_TICKS; i++) {
+        tick(&f, TICK_MS);
+        assert_int_equal(f.z.role, STATE_LOOKING);
+        assert_int_equal(f.z.election.proposal.leader, 3);
+    }
+    fini(&f);
+}
+
+/* ---- the reconnect pause --------------------------------------------------------------------- */
+
+enum { MANY_ROLES = 20 };
+
+/* Both other voters say that leader_sid leads. Returns whether server 1 dials it at once. */
+static bool dials_at_once(struct fixture *f, int64_t leader_sid)
+{
+    for (int64_t sid = 2; sid <= 3; sid++) {
+        enum server_state role = sid == leader_sid ? STATE_LEADING : STATE_FOLLOWING;
+        hear(f, sid, (struct notification){ role, leader_sid, 0, 9, 1, 0, SLICE_NULL });
+    }
+    assert_int_equal(f->z.role, STATE_FOLLOWING);
+    return find(f, ZAB_DO_CONNECT) >= 0;
+}
+
+/* Server 1 connects after its pause, serves in that epoch if it is not 0, and loses the link. */
+static void end_role(struct fixture *f, int64_t epoch)
+{
+    if (f->z.learner.link == 0) {
+        tick(f, f->z.learner.redial_at_ms - f->now_ms);
+    }
+    f->link = f->z.learner.link;
+    step(f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f->link });
+    if (epoch != 0) {
+        receive(f, ZAB_LEADERINFO, zxid_make(epoch, 0));
+        receive(f, ZAB_DIFF, LAST_ZXID);
+        receive(f, ZAB_NEWLEADER, zxid_make(epoch, 0));
+        receive(f, ZAB_UPTODATE, -1);
+        assert_true(f->z.is_serving);
+    }
+    step(f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f->link });
+    assert_int_equal(f->z.role, STATE_LOOKING);
+}
+
+static void test_E12_the_pause_starts_anew_only_after_serving_under_another_leader(void **state)
+{
+    (void)state;
+    static const struct {
+        bool has_served;
+        bool does_leader_change;
+        bool does_pause_grow;
+    } cases[] = {
+        { true, true, false },
+        { true, false, true },
+        { false, true, true },
+        { false, false, true },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        bool has_paused = false;
+        init(&f, 1, at_4_10);
+        for (int role = 0; role < MANY_ROLES; role++) {
+            bool is_other = cases[i].does_leader_change && role % 2 == 1;
+            has_paused |= !dials_at_once(&f, is_other ? 2 : 3);
+            end_role(&f, cases[i].has_served ? 5 + role : 0);
+        }
+        assert_int_equal(has_paused, cases[i].does_pause_grow);
+        fini(&f);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(
+            test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round),
+        cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
+        cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
+        cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
+        cmocka_unit_test(test_E11_a_winner_with_a_txn_has_no_substitute),
+        cmocka_unit_test(test_E12_the_pause_starts_anew_only_after_serving_under_another_leader),
+        cmocka_unit_test(test_E13_a_learner_dials_until_sync_limit),
+        cmocka_unit_test(test_E14_a_winner_keeps_its_claim_while_its_voter_dials),
+        cmocka_unit_test(test_E15_a_voter_keeps_a_candidate_that_gets_no_quorum),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
