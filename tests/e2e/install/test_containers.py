@@ -48,6 +48,16 @@ CONFIGURATIONS = {
         "1",
     ),
     "not standalone, without servers": ({"ZOO_STANDALONE_ENABLED": "false"}, {"standaloneEnabled": "true"}, "1"),
+    "not standalone, with a Java class but no servers": (
+        {"ZOO_STANDALONE_ENABLED": "false", "ZOO_CFG_EXTRA": "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory"},
+        {"standaloneEnabled": "true"},
+        "1",
+    ),
+    "not standalone, with a server among the extra lines": (
+        {"ZOO_STANDALONE_ENABLED": "false", "ZOO_CFG_EXTRA": "snapCount=9 server.1=a:1:2"},
+        {"standaloneEnabled": "false"},
+        "1",
+    ),
     "official image": (
         {"ZOO_MY_ID": "2", "ZOO_SERVERS": MEMBERS, "ZOO_TICK_TIME": "500", "ZOO_CFG_EXTRA": "maxCnxns=3 snapCount=9"},
         {"server.2": "b:2888:3888;2181", "tickTime": "500", "maxCnxns": "3", "snapCount": "9"},
