@@ -34,6 +34,14 @@ groups:
         annotations:
           summary: The server {{ $labels.instance }} and another member refuse each other, because their histories differ.
           description: Both sides may be serving. The server's log names the remedy.
+      - alert: ZooKeeperServingAlone
+        expr: serving_alone == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The server {{ $labels.instance }} serves the data of an ensemble without the other members.
+          description: Put the server.N lines back into its zoo.cfg. If the other members are gone for good, run zkserver force-members.
   - name: zkfs-mounts
     rules:
       - alert: ZkfsDisconnected

@@ -10,6 +10,13 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="ZooKeeperHistoryForked",alertstate="firing"})', eval_time: 2m, exp_samples: []}
       - {expr: 'count(ALERTS{alertname="ZooKeeperHistoryForked",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - name: ZooKeeperServingAlone
+    interval: 1m
+    input_series:
+      - {series: 'serving_alone', values: 0 1 0 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="ZooKeeperServingAlone",alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="ZooKeeperServingAlone",alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
   - name: ZkfsDisconnected
     interval: 1m
     input_series:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A member has served without the others, by one server.N line or by none. No acknowledged write is lost when they meet."""
+import re
 import shutil
 
 import pytest
@@ -7,7 +8,7 @@ import pytest
 from harness.bench import ZKSERVER
 from harness.members import FIVE, THREE, everybody_has
 from harness.site import DATA, FORKED, SERVING_ALONE, Site, wait_for_log
-from harness.waiting import wait_for
+from harness.waiting import NO_SERVER, wait_for
 
 each_edit = pytest.mark.parametrize("lines", [(1,), ()], ids=["one line", "no lines"])
 
@@ -21,6 +22,11 @@ def site(bench):
 
 def is_forked(server):
     return "zk_history_forked\t1\n" in server.four_letter("mntr")
+
+
+def is_serving_alone(server):
+    text = wait_for("mntr has the metric", lambda: re.search(r"^zk_serving_alone\t(\d)$", server.four_letter("mntr"), re.M))
+    return text[1] == "1"
 
 
 def leave_the_only_copy_on_the_first(site):
@@ -70,6 +76,18 @@ def test_two_sides_with_writes_refuse_each_other_until_the_remedy(site, bench, l
     bench.run([ZKSERVER, "initialize", "--force", "--join", site[1].config])
     site.launch(1, THREE)
     site.wait_for_paths(DATA | {"/theirs"})
+
+
+@each_edit
+def test_a_member_reports_that_it_serves_alone_until_it_rejoins(site, lines):
+    assert not is_serving_alone(site[1])
+    site.serve_alone(lines=lines)
+    site.paths(site.launch_alone(lines))
+    wait_for_log(site[1], "serving alone, on the data of an ensemble")
+    assert is_serving_alone(site[1])
+    site[1].stop()
+    site.start_some(THREE, THREE)
+    wait_for("no member serves alone", lambda: not any(map(is_serving_alone, site.running())), ignoring=NO_SERVER)
 
 
 def test_a_quota_is_a_write(site):

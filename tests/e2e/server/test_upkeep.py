@@ -484,6 +484,27 @@ def test_initialize(ours, tool):
         assert tool("initialize", f"--myid={wrong}")[0] == 2
 
 
+@pytest.mark.parametrize(
+    "lines, status, warnings",
+    [
+        ({"server.1": "a:1:1", "server.2": "b:1:1", "server.3": "c:1:2:observer"}, 2, 2),
+        ({"server.1": "a:1:1", "server.2": "b:1:2", "group.1": "1:2", "weight.2": 0}, 0, 1),
+        ({"server.1": "a:1:1", "server.2": "b:1:2", "server.3": "c:1:1", "group.1": "1:2:3", "weight.2": 0}, 2, 2),
+        ({"server.1": "a:1:1", "server.2": "b:1:2", "server.3": "c:1:1:observer"}, 0, 1),
+        ({"server.1": "a:1:1", "standaloneEnabled": "false"}, 0, 1),
+        ({"server.1": "a:1:1"}, 0, 0),
+    ],
+    ids=["all voters", "a quorum by itself", "all voters with a weight", "a follower", "a sole voter", "standalone"],
+)
+def test_check_config_refuses_equal_ports_only_if_no_voter_can_lead(ours, tool, lines, status, warnings):
+    ours.settings.update({"initLimit": 5, "syncLimit": 5, **lines})
+    ours.write_config()
+    (ours.data / "myid").write_text("1\n")
+    result, text = tool("check-config")
+    assert (result, text.count("has one number for its quorum and election ports")) == (status, warnings)
+    assert ("no voter can lead" in text) == (status == 2)
+
+
 def test_check_config(ours, tool):
     status, text = tool("check-config")
     assert (status, text) == (0, f"{ours.config}: can be used\n")

@@ -16,6 +16,8 @@
 #include "common/xalloc.h"
 #include "server/config/member_record.h"
 #include "server/config/membership.h"
+#include "server/config/strict_membership.h"
+#include "server/store/epoch_file.h"
 
 static char dir[] = "/tmp/test_membership.XXXXXX";
 
@@ -202,6 +204,119 @@ static void test_D2_who_has_seen_other_members_knows_them_after_a_restart(void *
     config_free(cfg);
 }
 
+/* Leaves the record of server 1 in an ensemble with these lines. */
+static void record_members(const char *servers)
+{
+    struct ensemble e;
+    struct config *cfg = parse(servers);
+    struct quorum_config *in_force = quorum_config_derive(cfg->members, NULL, 0x500000000, true);
+    char *record_dir = xasprintf("%s/version-2", dir);
+    mkdir(record_dir, 0700);
+    ensemble_init(&e, 1, in_force, NULL);
+    assert_int_equal(member_record_save(&fsops_posix, record_dir, &e), 0);
+    ensemble_fini(&e);
+    free(record_dir);
+    quorum_config_unref(in_force);
+    config_free(cfg);
+}
+
+static void remove_record(void)
+{
+    char *record_dir = xasprintf("%s/version-2", dir);
+    assert_int_equal(member_record_remove(&fsops_posix, record_dir), 0);
+    free(record_dir);
+}
+
+static void test_F18_a_strict_member_does_not_start_as_the_only_voter(void **state)
+{
+    (void)state;
+    static const char one_voter[] = "server.1=a:1:2\nserver.2=b:1:2:observer\n";
+    static const char other_voter[] = "server.1=a:1:2:observer\nserver.2=b:1:2\n";
+    static const struct {
+        const char *recorded;
+        const char *lines;
+        bool is_refused;
+    } cases[] = {
+        { three_members, "", true },
+        { three_members, "server.1=a:1:2\n", true },
+        { three_members, "server.1=respelled:1:2\n", true },
+        { three_members, "server.1=respelled:1:2\nstandaloneEnabled=false\n", true },
+        { three_members, "server.1=a:1:2\nstandaloneEnabled=false\n", true },
+        { other_voter, "", true },
+        { three_members, three_members, false },
+        { three_members, five_members, false },
+        { three_members, "server.1=a:1:2\nserver.2=b:1:2\n", false },
+        { three_members, "server.1=a:1:2\nserver.2=b:1:2:observer\nstandaloneEnabled=false\n",
+          false },
+        { one_voter, "", false },
+        { one_voter, "server.1=a:1:2\n", false },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char *strict = xasprintf("%sstrictMembership=true\n", cases[i].lines);
+        record_members(cases[i].recorded);
+        assert_int_equal(init(cases[i].lines, "1"), 0);
+        assert_int_equal(init(strict, "1"), cases[i].is_refused ? -EINVAL : 0);
+        remove_record();
+        assert_int_equal(init(strict, "1"), 0);
+        free(strict);
+    }
+}
+
+static void save_setting(const char *line)
+{
+    struct config *cfg = parse(line);
+    assert_int_equal(strict_membership_save(cfg), 0);
+    config_free(cfg);
+}
+
+static void test_F18_the_setting_lasts_until_a_start_with_false(void **state)
+{
+    (void)state;
+    record_members(three_members);
+    save_setting("strictMembership=true\n");
+    save_setting("");
+    assert_int_equal(init("", "1"), -EINVAL);
+    assert_int_equal(init("strictMembership=false\n", "1"), 0);
+    assert_int_equal(init("", "1"), -EINVAL);
+    save_setting("strictMembership=false\n");
+    assert_int_equal(init("", "1"), 0);
+    remove_record();
+}
+
+static bool starts_serving_alone(const char *lines)
+{
+    struct membership m;
+    struct config *cfg = parse(lines);
+    struct data_tree *tree = data_tree_new(&(struct data_tree_config){ 0 });
+    char *record_dir = xasprintf("%s/version-2", dir);
+    assert_int_equal(epochs_write_accepted(&fsops_posix, record_dir, 5), 0);
+    assert_int_equal(membership_init(&m, cfg), 0);
+    assert_int_equal(membership_take_recovered(&m, tree, 0), 0);
+    bool is_alone = membership_is_serving_alone(&m, &m.ensemble);
+    char *epoch_path = xasprintf("%s/acceptedEpoch", record_dir);
+    unlink(epoch_path);
+    free(epoch_path);
+    free(record_dir);
+    membership_fini(&m);
+    data_tree_free(tree);
+    config_free(cfg);
+    return is_alone;
+}
+
+static void test_a_member_without_its_ensemble_knows_that_at_each_start(void **state)
+{
+    (void)state;
+    set_myid("1");
+    record_members(three_members);
+    assert_false(starts_serving_alone(three_members));
+    assert_true(starts_serving_alone(""));
+    assert_true(starts_serving_alone(""));
+    assert_true(starts_serving_alone("server.1=a:1:2\nstandaloneEnabled=false\n"));
+    assert_false(starts_serving_alone(three_members));
+    remove_record();
+    assert_false(starts_serving_alone(""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +325,9 @@ int main(void)
         cmocka_unit_test(test_what_cannot_be_is_refused),
         cmocka_unit_test(test_F1_a_new_zoo_cfg_does_not_make_others_members),
         cmocka_unit_test(test_D2_who_has_seen_other_members_knows_them_after_a_restart),
+        cmocka_unit_test(test_F18_a_strict_member_does_not_start_as_the_only_voter),
+        cmocka_unit_test(test_F18_the_setting_lasts_until_a_start_with_false),
+        cmocka_unit_test(test_a_member_without_its_ensemble_knows_that_at_each_start),
     };
     return cmocka_run_group_tests(tests, make_dir, remove_dir);
 }

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_CONFIG_STRICT_MEMBERSHIP_H
+#define SERVER_CONFIG_STRICT_MEMBERSHIP_H
+
+/*
+ * Remembers the key strictMembership in the file dataDir/strictMembership, so that the setting
+ * still holds after zoo.cfg has been overwritten. The file lies beside myid, where `initialize` and
+ * `restore` keep it and other releases ignore it. config/membership.h enforces the setting.
+ */
+#include <stdbool.h>
+
+#include "server/config/config.h"
+
+/* Returns the value of the key in zoo.cfg. If zoo.cfg lacks the key, returns whether the file
+ * exists. */
+bool strict_membership_is_on(const struct config *cfg);
+/* Returns whether strict_membership_save would have to create or remove the file. */
+bool strict_membership_is_unsaved(const struct config *cfg);
+/* Durably creates or removes the file, as zoo.cfg demands. The caller must hold the lock of the
+ * data directory. Returns 0, or -errno after an ERROR line. */
+int strict_membership_save(const struct config *cfg);
+
+#endif
