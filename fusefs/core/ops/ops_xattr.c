@@ -50,6 +50,10 @@ enum { ATTRIBUTE_COUNT = sizeof(attributes) / sizeof(attributes[0]) };
 /* Only directories have this one, see xattr_data.c. */
 static const char data_attribute[] = "user.zk.data";
 
+/* This attribute is 1 if the znode's ACL stores a mode and an owner, and otherwise 0. listxattr
+ * omits it, so that tools which copy attributes neither read nor set it. */
+static const char has_mode_attribute[] = "user.zk.hasMode";
+
 bool ops_is_own_attribute(const char *name)
 {
     return strncmp(name, prefix, sizeof(prefix) - 1) == 0;
@@ -142,7 +146,7 @@ static int no_attribute_errno(const char *name)
 struct getxattr {
     struct request r;
     struct inode *inode;   /* referenced */
-    const char *attribute; /* in the table */
+    const char *attribute; /* an element of attributes[], or has_mode_attribute */
     size_t size;
 };
 
@@ -159,7 +163,12 @@ static void on_acl(void *arg, const struct zkc_result *result)
     struct buf text = BUF_EMPTY;
     fetch_learn_acl(g->r.core, g->inode, result);
     int err = errno_from_zk(result->rc);
-    getxattr_end(g, err ? err : -posix_print_acl(g->r.core, result->acl, &text), &text);
+    if (!err && g->attribute == has_mode_attribute) {
+        buf_printf(&text, "%d", acl_metadata(result->acl).state != METADATA_NONE);
+    } else if (!err) {
+        err = -posix_print_acl(g->r.core, result->acl, &text);
+    }
+    getxattr_end(g, err, &text);
 }
 
 static void on_stat_known(void *arg, int rc)
@@ -172,7 +181,8 @@ static void on_stat_known(void *arg, int rc)
 
 static void get_of_znode(struct request *r, struct inode *inode, const char *attribute, size_t size)
 {
-    if (!is_acl(attribute) && ops_is_current(r->core, inode) && watch_has_data(inode->watch)) {
+    bool needs_acl = is_acl(attribute) || attribute == has_mode_attribute;
+    if (!needs_acl && ops_is_current(r->core, inode) && watch_has_data(inode->watch)) {
         struct buf text = BUF_EMPTY;
         print_attribute(inode, attribute, &text);
         xattr_reply(r, 0, &text, size);
@@ -185,7 +195,7 @@ static void get_of_znode(struct request *r, struct inode *inode, const char *att
     g->inode = inode_ref(inode);
     g->size = size;
     g->attribute = attribute;
-    if (is_acl(attribute)) {
+    if (needs_acl) {
         zk_request_get_acl(r->core, inode->path, r->core->session.is_cached ? ZKC_CACHED : 0,
                            on_acl, g);
     } else {
@@ -221,7 +231,8 @@ void ops_getxattr(struct request *r, const struct op *op)
         return;
     }
     bool is_data = strcmp(op->name, data_attribute) == 0;
-    const char *attribute = attribute_of(op->name);
+    bool is_has_mode = strcmp(op->name, has_mode_attribute) == 0;
+    const char *attribute = is_has_mode ? has_mode_attribute : attribute_of(op->name);
     struct inode *inode = ops_find(
         r, op->ino, attribute || is_data ? precheck_read(r->core) : no_attribute_errno(op->name));
     if (!inode) {

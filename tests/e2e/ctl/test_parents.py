@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl on parent znodes that show as files, as Curator and kazoo leave them."""
 import fcntl
+import os
 
 import pytest
 
@@ -41,6 +42,24 @@ def test_other_files_are_refused_with_advice(ctl, new_mount, zk):
     for done in refused:
         assert (done.returncode, done.stdout) == (69, "") and "dirs=" in done.stderr
     assert [(mount / name).read_bytes() for name in ("conf", "flag", "data")] == [b"value", b"", ADDRESS]
+
+
+def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
+    """With -o posix, a chmod creates and deletes a child. An import keeps the count of those children, but not of ACL changes."""
+    make_idle_parent(zk, "/described", b"the shop's instances")
+    make_idle_parent(zk, "/protected")
+    zk.set_acls("/protected", zk.get_acls("/protected")[0])
+    mount = new_mount(options=["posix"])
+    for name, value in ("conf", b"value"), ("job.lock", b""):
+        mount.write(name, value)
+        (mount / name).chmod(0o600)
+    zk.create("/imported", b"value", acl=zk.get_acls("/conf")[0])
+    zk.delete(zk.create("/imported/gone"))
+    mount = new_mount("later", options=["posix"])
+    assert [os.getxattr(mount / name, "user.zk.hasMode") for name in ("conf", "described")] == [b"1", b"0"]
+    assert "user.zk.hasMode" not in os.listxattr(mount / "conf")
+    expected = {"conf": 69, "job.lock": 69, "imported": 69, "described": 0, "protected": 0}
+    assert {name: ctl.run("enqueue", mount / name, stdin="x").returncode for name in expected} == expected
 
 
 @pytest.mark.parametrize("option", ["--directory", "--campaign", "--name=me"])
