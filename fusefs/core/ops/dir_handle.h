@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_OPS_DIR_HANDLE_H
 #define FUSEFS_CORE_OPS_DIR_HANDLE_H
 
-/* One open directory: the names as they were when it was opened. */
+/* An open directory. It keeps a snapshot of the names, which dates from its first read. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -39,7 +39,8 @@ void dir_handle_release(struct core *core, struct dir_handle *d);
 /* Releases the directories that are still open after the unmount. */
 void dir_handle_release_all(struct core *core);
 
-/* Takes the names as they are now, for rewinddir. False without memory: nothing has changed. */
+/* Replaces the snapshot by the directory's present names. Returns false, and changes nothing, if
+ * memory is exhausted. */
 bool dir_handle_renew(struct core *core, struct dir_handle *d);
 
 #endif

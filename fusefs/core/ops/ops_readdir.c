@@ -322,6 +322,15 @@ static void rewind_names(struct readdir *rd)
     }
 }
 
+/* Whether a read at this offset must replace the names that opendir took. The kernel holds a read
+ * back while a mkdir in that directory runs, so the new name may be missing from them. Once the
+ * caller may have received a name, the names stay, because telldir's positions count them. */
+static bool must_renew_names(const struct dir_handle *d, off_t offset)
+{
+    bool has_listing = d->names && !d->dir->dead && d->dir->dir.listing;
+    return has_listing && offset <= FIRST_NAME && (!d->was_read || d->names->count == 0);
+}
+
 void ops_readdir(struct request *r, const struct op *op)
 {
     struct readdir *rd = request_keep(r, sizeof(*rd), REQUEST_READS);
@@ -330,6 +339,9 @@ void ops_readdir(struct request *r, const struct op *op)
     }
     struct dir_handle *d = rd->d = dir_handle_ref(dir_handle_from_fh(r->core, op->file.fh));
     bool is_rewound = op->offset == 0 && d->was_read && !d->dir->dead;
+    if (!is_rewound && must_renew_names(d, op->offset)) {
+        (void)dir_handle_renew(r->core, d); /* without memory, the names from opendir will do */
+    }
     rd->size = op->size;
     rd->offset = op->offset;
     rd->plus = op->kind == OP_READDIRPLUS;

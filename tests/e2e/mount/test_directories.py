@@ -213,3 +213,13 @@ def test_deep_directories(bench, mount, zk):
     assert os.stat(mount / leaf).st_size == 10
     shutil.rmtree(mount / "d0")
     assert zk.get_children("/") == ["zookeeper"]
+
+
+def test_listing_dates_from_its_first_read(mount):
+    """inotifywait -r relies on it: the kernel holds that read back while cp -r makes a subdirectory."""
+    (mount / "d").mkdir()
+    with os.scandir(mount / "d") as entries:
+        (mount / "d/early").mkdir()
+        assert next(entries).name == "early"
+        (mount / "d/late").mkdir()
+        assert list(entries) == []
