@@ -251,6 +251,10 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (save_error != 0 && !r->log) {
         inode_need_local(inode)->save_error = save_error;
     }
+    int64_t emptied_mzxid = record_number(r, inode_local(inode)->emptied_mzxid);
+    if (emptied_mzxid != 0 && !r->log) {
+        inode_need_local(inode)->emptied_mzxid = emptied_mzxid;
+    }
 }
 
 /* ---- open files -------------------------------------------------------------------------------------------------------- */
