@@ -85,6 +85,9 @@ const char *say_reason(int err)
         return "no answer in time";
     case CTL_ELOCKED:
         return "it is locked";
+    case ENOLCK:
+        return "No locks available; if the mount has lock_dir= or layout=, its log says whether it "
+               "may not create the directory for locks";
     case CTL_EOWNER:
         return "this user may not give the new file its owner and group; chown the installed file "
                "to this user and its group, or choose those with --owner";

@@ -4,6 +4,7 @@ import os
 import stat
 
 import pytest
+from kazoo.security import READ_ACL_UNSAFE
 
 from harness import rawzk as z
 from harness.ctl import await_log
@@ -181,3 +182,14 @@ def test_until_empty_takes_an_item_whose_event_is_late(ctl, new_mount, tap, zk):
     wait_for("it asks the server", lambda: any(asked.path == "/q" for asked in tap.asked))
     tap.release()
     assert consumer.wait() == 0 and ctl.lines("got") == ["a"]
+
+
+def test_consumer_reports_a_lock_directory_that_it_cannot_create(bench, ctl, new_mount, zk):
+    bench.expect_log("lock_dir=/closed/locks does not exist")
+    for name in "a", "b":
+        zk.create(f"/jobs/{name}", b"item", makepath=True)
+    zk.create("/closed", acl=READ_ACL_UNSAFE)
+    mount = new_mount(options=["lock_dir=/closed/locks"])
+    done = ctl.run("consume", mount / "jobs", "--until-empty", "--", "cat")
+    assert (done.returncode, done.stdout) == (69, "")
+    assert done.stderr.count("No locks available") == 1 and "lock_dir=" in done.stderr
