@@ -2,6 +2,7 @@
 /* zkfsctl status: the health of mounts. A child probes each, all at once, so that a frozen daemon delays only that child. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <mntent.h>
 #include <signal.h>
 #include <stdio.h>
@@ -50,6 +51,7 @@ struct finding {
     char server[128];
     char cache[16];
     char cache_age_s[24];
+    char lock_dir[PATH_MAX];
     long long last_contact_s; /* -1: unknown, as the next four */
     long long unregistered_services;
     long long sessions_lost;
@@ -149,6 +151,7 @@ static void examine(const char *path, struct finding *f)
     copy_field(session, "\nstate ", state, sizeof(state));
     copy_field(session, "session ", f->session, sizeof(f->session));
     copy_field(session, "\nserver ", f->server, sizeof(f->server));
+    copy_field(session, "\nlock_dir ", f->lock_dir, sizeof(f->lock_dir));
     if (strstr(session, "\ncache serving\n")) {
         copy_field(session, "\ncache_age_s ", f->cache_age_s, sizeof(f->cache_age_s));
     }
@@ -256,6 +259,10 @@ static void print_line(struct buf *out, const struct probe *p)
     if (f->saves_dropped > 0) {
         buf_printf(out, ", dropped saves: %lld", f->saves_dropped);
     }
+    /* Scripts may expect a healthy mount's line to end with the round trip. They have --json. */
+    if (f->lock_dir[0] && isatty(STDOUT_FILENO)) {
+        print_text(out, ", lock directory ", f->lock_dir, WORDS_TERMINAL);
+    }
     buf_append_str(out, "\n");
 }
 
@@ -290,6 +297,10 @@ static void print_json(struct buf *out, const struct probe *p)
     print_known(out, "sessions_lost", f->sessions_lost);
     print_known(out, "locks_lost", f->locks_lost);
     print_known(out, "saves_dropped", f->saves_dropped);
+    if (f->lock_dir[0]) {
+        print_text(out, ",\"lock_dir\":\"", f->lock_dir, WORDS_JSON);
+        buf_append_str(out, "\"");
+    }
     buf_append_str(out, "}");
 }
 

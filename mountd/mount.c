@@ -564,6 +564,12 @@ static void on_ready(void *arg)
     log_set_level(m->options->log_level);
     log_info(MODULE, "%s mounted on %s%s", m->options->fs.shown_hosts, m->mountpoint,
              m->is_inherited ? ", taken over from the previous daemon" : "");
+    char *lock_dir = fusefs_options_full_lock_dir(&m->options->fs);
+    if (lock_dir != NULL) {
+        log_info(MODULE, "file locks are kept below the znode %s; all mounts must agree on it",
+                 lock_dir);
+    }
+    free(lock_dir);
 }
 
 /* Immediately before the new mount, because programs must not find the bare directory while the ensemble is awaited. */
