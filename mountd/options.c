@@ -59,6 +59,7 @@ static const struct option_row command_rows[] = {
 };
 
 static const struct option_row o_rows[] = {
+    OPTION_HEADING("Starting and ending"),
     VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
           "how long to wait for the ensemble; 0: not at all\n(30; with cache_dir 5; with keep_trying 1)"),
     FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying;\nfail turns it off"),
@@ -70,19 +71,24 @@ static const struct option_row o_rows[] = {
     FLAG("takeover", takeover, "replace the running daemon of MOUNTPOINT"),
     VALUE("takeover_timeout=", OPTION_TIME, takeover_timeout_ms, TIME_MS_MAX, "SECONDS",
           "how long calls wait for a new daemon (15)"),
-    VALUE("pid_file=", OPTION_STRING, pid_file, 0, "FILE", "write the daemon's process id to FILE"),
-    VALUE("log_file=", OPTION_STRING, log_file, 0, "FILE", "log to FILE (the journal or syslog)"),
-    { "log_level=", OPTION_CHOICE, AT(log_level), 0, 0, "error|warn|info|debug|trace",
-      "LEVEL", "error, warn, info, debug or trace (info)" },
     FLAG("remount", is_remount, NULL),
     /* The kernel shows them in the mount table, from which mount(8) takes the options of a remount. */
     IGNORED("user_id="), IGNORED("group_id="), IGNORED("max_read="),
+
+    OPTION_HEADING("The private server"),
     FLAG("embedded", is_embedded, NULL),
     VALUE("embedded=", OPTION_STRING, embedded_dir, 0, "DIR", "as --embedded, for fstab"),
     VALUE("embedded_port=", OPTION_INT, ports.client, UINT16_MAX, "PORT",
           "client port of the private server, or the next\nfree one (0: the last one, or any)"),
     VALUE("embedded_admin_port=", OPTION_INT, ports.admin, UINT16_MAX, "PORT",
           "port of its status page, or the next free one\n(0: none)"),
+
+    /* The first of the file system's own rows, debug, continues this group. */
+    OPTION_HEADING("The process and its log"),
+    VALUE("pid_file=", OPTION_STRING, pid_file, 0, "FILE", "write the daemon's process id to FILE"),
+    VALUE("log_file=", OPTION_STRING, log_file, 0, "FILE", "log to FILE (the journal or syslog)"),
+    { "log_level=", OPTION_CHOICE, AT(log_level), 0, 0, "error|warn|info|debug|trace",
+      "LEVEL", "error, warn, info, debug or trace (info)" },
     END,
 };
 /* clang-format on */
@@ -288,7 +294,12 @@ void mountd_options_help(void)
     char *docs = install_path_of_docs("zkfs");
     buf_printf(&text,
                "\nUnmount with `fusermount3 -u MOUNTPOINT` or umount(8).\n"
-               "`man zkfs` has examples. The documentation is in\n%s.\n",
+               "`man zkfs` has examples. The documentation is in\n%s.\n"
+               "\nexamples:\n"
+               "  # Try zkfs on a private server.\n"
+               "  mkdir zk && zkfs --embedded zk\n"
+               "  # Let all local users read the subtree /app of an ensemble.\n"
+               "  zkfs zk1,zk2,zk3/app /mnt/zk -o ro,allow_other\n",
                docs);
     free(docs);
     fwrite(text.data, 1, text.len, stdout);

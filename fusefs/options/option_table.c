@@ -177,6 +177,7 @@ static int row_store(const struct option_row *row, const char *value, void *data
     }
     case OPTION_IGNORE:
     case OPTION_MOUNT:
+    case OPTION_GROUP:
         return 0;
     }
     return -EINVAL;
@@ -223,9 +224,11 @@ int option_table_parse(const struct option_row *rows, struct fuse_args *args, vo
 {
     struct fuse_opt opts[ROWS_MAX + 1];
     int count = 0;
-    for (; rows[count].templ != NULL; count++) {
-        zk_assert(count < ROWS_MAX);
-        opts[count] = (struct fuse_opt)FUSE_OPT_KEY(rows[count].templ, count);
+    for (int i = 0; rows[i].templ != NULL; i++) {
+        if (rows[i].type != OPTION_GROUP) {
+            zk_assert(count < ROWS_MAX);
+            opts[count++] = (struct fuse_opt)FUSE_OPT_KEY(rows[i].templ, i);
+        }
     }
     opts[count] = (struct fuse_opt)FUSE_OPT_END;
 
@@ -242,7 +245,9 @@ int option_table_parse(const struct option_row *rows, struct fuse_args *args, vo
 void option_table_offer(const struct option_row *rows, struct spelling *s)
 {
     for (const struct option_row *row = rows; row->templ != NULL; row++) {
-        spelling_offer(s, row->templ);
+        if (row->type != OPTION_GROUP) {
+            spelling_offer(s, row->templ);
+        }
     }
 }
 
@@ -259,6 +264,10 @@ void option_table_help(const struct option_row *rows, struct buf *out)
 {
     for (const struct option_row *row = rows; row->templ != NULL; row++) {
         if (row->help == NULL) {
+            continue;
+        }
+        if (row->type == OPTION_GROUP) {
+            buf_printf(out, "\n  %s:\n", row->help);
             continue;
         }
         size_t start = out->len;
@@ -310,6 +319,7 @@ static void print_value(const struct option_row *row, const void *field, struct 
     }
     case OPTION_IGNORE:
     case OPTION_MOUNT:
+    case OPTION_GROUP:
         break;
     }
 }
@@ -317,7 +327,8 @@ static void print_value(const struct option_row *row, const void *field, struct 
 void option_table_print(const struct option_row *rows, const void *data, struct buf *out)
 {
     for (const struct option_row *row = rows; row->templ != NULL; row++) {
-        if (row->help == NULL || row->type == OPTION_IGNORE || row->type == OPTION_MOUNT) {
+        if (row->help == NULL || row->type == OPTION_IGNORE || row->type == OPTION_MOUNT ||
+            row->type == OPTION_GROUP) {
             continue;
         }
         const char *name = row->templ + strspn(row->templ, "-");

@@ -30,6 +30,7 @@ enum option_type {
     OPTION_CHOICE, /* int: index of the word in row.choices */
     OPTION_IGNORE, /* accepted, no effect: what fstab lines carry for other readers */
     OPTION_MOUNT,  /* kept in args: libfuse or the kernel understands it */
+    OPTION_GROUP,  /* no option; in --help, its text is the heading of the rows that follow */
 };
 
 struct option_row {
@@ -43,6 +44,11 @@ struct option_row {
     const char *arg;     /* placeholder in --help, NULL: none */
     const char *help;    /* NULL: not listed, a second spelling */
 };
+
+#define OPTION_HEADING(text)                                                                       \
+    {                                                                                              \
+        "", OPTION_GROUP, 0, 0, 0, NULL, NULL, text                                                \
+    }
 
 /* Takes out of args what the rows know and stores it in data; the rest stays. 0, or -EINVAL with
  * *error set to one line that the caller frees. */

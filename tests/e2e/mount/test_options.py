@@ -52,6 +52,17 @@ def test_help_and_manual_have_the_same_options(bench):
     assert set(written) - generic - negative == set(told)
 
 
+def test_help_groups_its_options_and_ends_with_two_examples(bench):
+    text, examples = bench.run([ZKFS, "--help"]).stdout.split("\nexamples:\n")
+    groups = re.split(r"^  [A-Z].*:$", text.split("-o options")[1].split("\nlayouts")[0], flags=re.MULTILINE)
+    sizes = [len(re.findall(r"^    [a-z]", group, re.MULTILINE)) for group in groups]
+    assert sizes[0] == 0 and all(0 < size < 16 for size in sizes[1:])
+    commands = re.findall(r"^  [^#]*?zkfs (.*)", examples, re.MULTILINE)
+    assert len(commands) == 2
+    for words in commands:
+        bench.run([ZKFS, "--print-config", *words.split()])
+
+
 def test_manual_has_the_command_line(bench):
     told = bench.run([ZKFS, "--help"]).stdout.split("\n-o options")[0]
     page = (REPO / "docs/man/zkfs.8").read_text()
