@@ -141,33 +141,89 @@ static bool may_be_missed(const struct write_search *s, const struct txn_op *cre
     return exists && !htable_first(&s->sessions, hash_session(hdr));
 }
 
-/* A txn does not show whether an older znode was ephemeral, or whether a new container has expired since. */
-static void note_change(struct write_search *s, const struct txn_op *op)
+/* What the search can tell about a znode. Only the txn that creates a znode shows its kind. */
+enum subject {
+    SUBJECT_PIN,
+    SUBJECT_TRANSIENT,     /* an ephemeral from after the point, which no client can miss */
+    SUBJECT_NEW_CONTAINER, /* a container that this txn creates */
+    SUBJECT_OTHER,
+    SUBJECTS,
+};
+
+enum operation { CREATE, SET_DATA, SET_ACL, DELETE, EXPIRE, OPERATIONS };
+
+enum verdict {
+    NO_WRITE,
+    WRITE,
+    BY_DIGEST, /* It is a write if the digest of the persistent znodes has changed. */
+    EDIT,      /* As BY_DIGEST, and also a write while its session, if an older one, lasts. */
+};
+
+/* Together with digest_persistent, this table yields the one in docs/reference/serving-alone.md. */
+/* clang-format off */
+static const enum verdict verdicts[SUBJECTS][OPERATIONS] = {
+    /*                          CREATE     SET_DATA  SET_ACL   DELETE    EXPIRE */
+    [SUBJECT_PIN] =           { NO_WRITE,  NO_WRITE, NO_WRITE, NO_WRITE, NO_WRITE },
+    [SUBJECT_TRANSIENT] =     { NO_WRITE,  NO_WRITE, NO_WRITE, NO_WRITE, NO_WRITE },
+    [SUBJECT_NEW_CONTAINER] = { BY_DIGEST },
+    [SUBJECT_OTHER] =         { WRITE,     EDIT,     WRITE,    EDIT,     NO_WRITE },
+};
+/* clang-format on */
+
+static uint64_t hash_path(const struct txn_op *op)
 {
-    const struct txn_header *hdr = &op->txn.hdr;
-    bool is_edit = op->kind == TXN_OP_DELETE || op->kind == TXN_OP_SET_DATA;
-    bool is_digested = hdr->zxid <= s->tree->last_zxid && !path_is_below(op->path, "/zookeeper");
-    s->is_found |= !is_digested || !(is_edit || hdr->type == OP_CREATE_CONTAINER);
-    s->needs_digest = true;
-    if (is_edit && !htable_first(&s->sessions, hash_session(hdr))) {
-        add_hash(&s->editors, hash_session(hdr));
+    return hash_bytes(op->path.data, slice_size(op->path), 0);
+}
+
+static enum operation find_operation(const struct txn_op *op)
+{
+    static const enum operation of_kind[] = { [TXN_OP_CREATE] = CREATE,
+                                              [TXN_OP_SET_DATA] = SET_DATA,
+                                              [TXN_OP_SET_ACL] = SET_ACL,
+                                              [TXN_OP_DELETE] = DELETE };
+    if (op->txn.hdr.type == OP_DELETE_CONTAINER) {
+        return EXPIRE;
     }
+    return of_kind[op->kind];
+}
+
+static enum subject find_subject(const struct write_search *s, const struct txn_op *op)
+{
+    int32_t type = op->txn.hdr.type;
+    if (pin_path_is(op->path)) {
+        return SUBJECT_PIN;
+    }
+    if (type == OP_CREATE_CONTAINER) {
+        return SUBJECT_NEW_CONTAINER;
+    }
+    bool is_transient;
+    if (op->kind == TXN_OP_CREATE) {
+        is_transient = (type == OP_CREATE || type == OP_CREATE2) && op->txn.body.create.ephemeral &&
+                       (s->locks == FORK_LOCKS_IGNORED || !may_be_missed(s, op));
+    } else {
+        is_transient = htable_first(&s->ephemerals, hash_path(op)) != NULL;
+    }
+    return is_transient ? SUBJECT_TRANSIENT : SUBJECT_OTHER;
 }
 
 static void note_op(void *arg, const struct txn_op *op)
 {
     struct write_search *s = arg;
     const struct txn_header *hdr = &op->txn.hdr;
-    if (hdr->type == OP_DELETE_CONTAINER || pin_path_is(op->path)) {
+    enum subject subject = find_subject(s, op);
+    enum verdict verdict = verdicts[subject][find_operation(op)];
+    if (subject == SUBJECT_TRANSIENT) {
+        add_hash(&s->ephemerals, hash_path(op));
+    }
+    if (verdict == NO_WRITE) {
         return;
     }
-    uint64_t path = hash_bytes(op->path.data, slice_size(op->path), 0);
-    bool creates_ephemeral =
-        (hdr->type == OP_CREATE || hdr->type == OP_CREATE2) && op->txn.body.create.ephemeral;
-    if (creates_ephemeral && (s->locks == FORK_LOCKS_IGNORED || !may_be_missed(s, op))) {
-        add_hash(&s->ephemerals, path);
-    } else if (op->kind == TXN_OP_CREATE || !htable_first(&s->ephemerals, path)) {
-        note_change(s, op);
+    /* The digest shows neither a txn that is not applied yet, nor most changes below /zookeeper. */
+    bool is_digested = hdr->zxid <= s->tree->last_zxid && !path_is_below(op->path, "/zookeeper");
+    s->is_found |= verdict == WRITE || !is_digested;
+    s->needs_digest = true;
+    if (verdict == EDIT && !htable_first(&s->sessions, hash_session(hdr))) {
+        add_hash(&s->editors, hash_session(hdr));
     }
 }
 

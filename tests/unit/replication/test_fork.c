@@ -6,7 +6,10 @@
 
 #define POINT 0x40000000a
 
-enum { OLD_SESSION = 7, NEW_SESSION = 8, EPHEMERAL = -100, STEPS_MAX = 4 };
+enum { OLD_SESSION = 7, NEW_SESSION = 8, STEPS_MAX = 4 };
+
+/* Steps that are variants of an opcode. */
+enum { EPHEMERAL = -100, CONTAINER_WITH_DATA = -101 };
 
 struct txn_step {
     int32_t type; /* 0 ends the list */
@@ -16,14 +19,22 @@ struct txn_step {
 
 static void commit(struct fixture *f, int64_t zxid, struct txn_step s)
 {
-    struct txn txn = { .hdr = { s.session_id, 1, zxid, 0,
-                                s.type == EPHEMERAL ? OP_CREATE : s.type } };
+    struct txn txn = { .hdr = { s.session_id, 1, zxid, 0, s.type } };
+    if (s.type == EPHEMERAL) {
+        txn.hdr.type = OP_CREATE;
+    } else if (s.type == CONTAINER_WITH_DATA) {
+        txn.hdr.type = OP_CREATE_CONTAINER;
+    }
     struct slice path = slice_of_str(s.path ? s.path : "");
     if (txn.hdr.type == OP_CREATE) {
         txn.body.create =
             (struct create_txn){ path, SLICE_EMPTY, acl_open(), s.type == EPHEMERAL, -1 };
-    } else if (s.type == OP_CREATE_CONTAINER) {
-        struct slice data = slice_eq_str(path, "/data") ? path : SLICE_EMPTY;
+    } else if (s.type == OP_CREATE_TTL) {
+        txn.body.ttl = (struct create_ttl_txn){ path, SLICE_EMPTY, acl_open(), -1, 1000 };
+    } else if (s.type == OP_SET_DATA) {
+        txn.body.set_data = (struct set_data_txn){ path, slice_of_str("new"), 1 };
+    } else if (txn.hdr.type == OP_CREATE_CONTAINER) {
+        struct slice data = s.type == CONTAINER_WITH_DATA ? path : SLICE_EMPTY;
         txn.body.container = (struct create_container_txn){ path, data, acl_open(), -1 };
     } else if (s.type == OP_SET_ACL) {
         txn.body.set_acl = (struct set_acl_txn){ path, acl_open(), 1 };
@@ -78,7 +89,7 @@ static void test_F14_what_counts_as_a_write(void **state)
             { OP_DELETE, 0, "/e" },
             { OP_CREATE, NEW_SESSION, "/e" } } },
         { false, false, { { OP_CREATE_CONTAINER, OLD_SESSION, "/new" } } },
-        { true, true, { { OP_CREATE_CONTAINER, OLD_SESSION, "/data" } } },
+        { true, true, { { CONTAINER_WITH_DATA, OLD_SESSION, "/data" } } },
         { true, true, { { OP_DELETE, OLD_SESSION, "/old" } } },
         { true,
           true,
@@ -107,6 +118,129 @@ static void test_F14_what_counts_as_a_write(void **state)
         fini(&f);
     }
 }
+
+/* ---- the table of docs/reference/serving-alone.md -------------------------------------------- */
+
+enum operation { CREATE, SET_DATA, SET_ACL, DELETE, EXPIRE, OPERATIONS };
+
+enum cell {
+    IMPOSSIBLE,
+    NO,
+    YES,
+    SESSION, /* while a session from before the fork lasts, unless the member ran standalone */
+    RECENT,  /* only while the txn is in memory */
+    DIGEST,  /* only if the digest is consulted */
+};
+
+struct row {
+    const char *path;
+    int32_t create_type;
+    int64_t session_id; /* that creates the znode and operates on it */
+    enum cell cells[OPERATIONS];
+};
+
+static const char pin[] = "/zookeeper/zkfs";
+static const char limits[] = "/zookeeper/quota/a/zookeeper_limits";
+
+/* clang-format off */
+static const struct row rows[] = {
+    /*                                            create   setData  setACL  delete   expiry */
+    { "/z",   OP_CREATE,           OLD_SESSION, { YES,     YES,     YES,    YES,     IMPOSSIBLE } },
+    { limits, OP_CREATE,           OLD_SESSION, { YES,     YES,     YES,    YES,     IMPOSSIBLE } },
+    { "/z",   OP_CREATE_TTL,       OLD_SESSION, { YES,     YES,     YES,    YES,     DIGEST } },
+    { "/z",   CONTAINER_WITH_DATA, OLD_SESSION, { YES,     YES,     RECENT, SESSION, NO } },
+    { "/z",   OP_CREATE_CONTAINER, OLD_SESSION, { NO,      YES,     RECENT, SESSION, NO } },
+    { "/z",   EPHEMERAL,           OLD_SESSION, { SESSION, SESSION, RECENT, SESSION, NO } },
+    { "/z",   EPHEMERAL,           NEW_SESSION, { NO,      NO,      NO,     NO,      NO } },
+    { pin,    OP_CREATE,           OLD_SESSION, { NO,      NO,      NO,     NO,      IMPOSSIBLE } },
+};
+/* clang-format on */
+
+static struct txn_step step_of(const struct row *row, enum operation operation)
+{
+    const int32_t types[] = { row->create_type, OP_SET_DATA, OP_SET_ACL, OP_DELETE };
+    if (operation != EXPIRE) {
+        return (struct txn_step){ types[operation], row->session_id, row->path };
+    }
+    if (row->create_type == EPHEMERAL) {
+        return (struct txn_step){ OP_CLOSE_SESSION, row->session_id, NULL };
+    }
+    return (struct txn_step){ OP_DELETE_CONTAINER, 0, row->path };
+}
+
+static void append(struct fixture *f, struct txn_step s)
+{
+    commit(f, f->z.history.logged_zxid + 1, s);
+}
+
+/* Forks, and then performs the operation. The znode is older than the fork, unless the operation
+ * creates it or its session is new. Returns the fork point. */
+static struct fork_point fork_and_operate(struct fixture *f, const struct row *row,
+                                          enum operation operation)
+{
+    bool is_older = operation != CREATE && row->session_id == OLD_SESSION;
+    init(f, 1, at_4_10);
+    append(f, (struct txn_step){ OP_CREATE, OLD_SESSION, "/zookeeper/quota/a" });
+    if (is_older) {
+        append(f, step_of(row, CREATE));
+    }
+    const struct fork_point point = fork_point_at(f->tree, f->z.history.logged_zxid);
+    append(f, (struct txn_step){ OP_CREATE_SESSION, NEW_SESSION, NULL });
+    if (!is_older && operation != CREATE) {
+        append(f, step_of(row, CREATE));
+    }
+    const struct znode *n = data_tree_find(f->tree, slice_of_str(row->path));
+    assert_int_equal(n == NULL, operation == CREATE);
+    append(f, step_of(row, operation));
+    n = data_tree_find(f->tree, slice_of_str(row->path));
+    assert_int_equal(n == NULL, operation == DELETE || operation == EXPIRE);
+    return point;
+}
+
+/* Asks in each of the situations that tell the kinds of cell apart. */
+static enum cell find_cell(const struct row *row, enum operation operation)
+{
+    struct fixture f;
+    struct history *h = &f.z.history;
+    const struct fork_point point = fork_and_operate(&f, row, operation);
+    bool by_log = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
+    bool if_standalone = fork_has_writes(f.tree, h, point, FORK_LOCKS_IGNORED);
+    append(&f, (struct txn_step){ OP_CLOSE_SESSION, row->session_id, NULL });
+    bool after_session = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
+    fini(&f);
+
+    fork_and_operate(&f, row, operation);
+    history_reset(h, h->logged_zxid);
+    bool by_digest = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
+    fini(&f);
+
+    assert_int_equal(after_session, if_standalone);
+    if (!by_log) {
+        assert_false(if_standalone);
+        return by_digest ? DIGEST : NO;
+    }
+    if (!after_session) {
+        assert_false(by_digest);
+        return SESSION;
+    }
+    return by_digest ? YES : RECENT;
+}
+
+static void test_F14_each_operation_on_each_kind_of_znode(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        for (enum operation operation = 0; operation < OPERATIONS; operation++) {
+            enum cell wanted = rows[i].cells[operation];
+            if (wanted != IMPOSSIBLE && find_cell(&rows[i], operation) != wanted) {
+                fail_msg("row %zu, operation %d: the cell is %d, and not %d", i, operation,
+                         find_cell(&rows[i], operation), wanted);
+            }
+        }
+    }
+}
+
+/* ---- the other side -------------------------------------------------------------------------- */
 
 static void test_F14_the_stored_line(void **state)
 {
@@ -219,6 +353,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_F14_what_counts_as_a_write),
+        cmocka_unit_test(test_F14_each_operation_on_each_kind_of_znode),
         cmocka_unit_test(test_F14_the_stored_line),
         cmocka_unit_test(test_F14_a_refusal_is_shown_while_it_lasts),
         cmocka_unit_test(test_F14_no_second_leader_is_elected_beside_one_with_writes),
