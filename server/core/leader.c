@@ -7,6 +7,7 @@
 #include "common/xalloc.h"
 #include "server/core/zab_sole.h"
 #include "server/core/zxid.h"
+#include "server/tree/mutant.h"
 
 /* ---- handlers -------------------------------------------------------------------------------- */
 
@@ -316,6 +317,9 @@ static void begin_discovery(struct zab *z)
     struct leader *l = &z->leader;
     l->phase = LEADER_DISCOVERY;
     l->deadline_ms = z->now_ms + zab_ticks_ms(z, z->config.init_limit_ticks);
+    if (MUTANT(E14)) {
+        l->deadline_ms = z->now_ms + MUTANT_PATIENCE_MS;
+    }
     bool is_transfer = z->handover.phase == HANDOVER_MOVING;
     l->skip_from_ms = is_transfer ? z->now_ms + z->config.tick_time_ms : 0;
 }

@@ -6,6 +6,9 @@
  * Planted bugs, named after the rules that they break. They are in the simulator's own build only (make
  * sim-mutants), which must find each of them: MUTANT(S1) is the constant false everywhere else.
  */
+
+enum { MUTANT_PATIENCE_MS = 4000 }; /* after which E13 and E14 give up */
+
 #ifdef ZAB_MUTANTS
 
 enum zab_mutant {
@@ -25,6 +28,9 @@ enum zab_mutant {
     MUTANT_E10, /* a learner keeps dialling an elected server that votes in a later round */
     MUTANT_E11, /* an unreachable winner without a txn votes for itself again */
     MUTANT_E12, /* the reconnect pause keeps growing while one leader after another fails */
+    MUTANT_E13, /* a learner gives up dialling after 4 s */
+    MUTANT_E14, /* a winner that no voter has reached yields after 4 s */
+    MUTANT_E15, /* a voter drops a candidate that gets no quorum */
     MUTANT_F1,  /* who starts with another zoo.cfg takes its members for those in force */
     MUTANT_F2,  /* a leader begins an epoch for the members in its file without a quorum of the old ones */
     MUTANT_F8,  /* a member record that is older than the data is trusted */

@@ -33,7 +33,8 @@ enum fault_kind {
     FAULT_DISK_FULL,    /* for a while */
     FAULT_DISK_SLOW,
     FAULT_DISK_HANGS,
-    FAULT_YIELD, /* no fault: the leader is asked to let another one lead */
+    FAULT_YIELD,      /* no fault: the leader is asked to let another one lead */
+    FAULT_CLOSE_PORT, /* a firewall blocks new connections to a quorum port, but lets votes pass */
     FAULT_KINDS,
 };
 
@@ -65,6 +66,9 @@ bool faults_want_quiet(const struct world *w, int32_t server);
 int32_t faults_tempt(const struct world *w, int32_t server);
 /* Servers with their bit in mask and the others do not hear each other for a while. */
 void faults_split(struct world *w, uint64_t mask);
+/* Makes a firewall reject or drop new connections to the server's quorum port. */
+void faults_close_port(struct world *w, int32_t server);
+void faults_open_port_after(struct world *w, int32_t server, int64_t delay_us);
 /* A server begins to lead. */
 void faults_on_reign(struct world *w, int32_t server);
 

@@ -56,7 +56,7 @@ void operator_watch_copy(struct world *w, struct node *n)
     }
 }
 
-static void empty_disk(struct world *w, struct node *n)
+void operator_empty_disk(struct world *w, struct node *n)
 {
     node_crash(w, n);
     world_note(w, n->index, "emptied", 0, 0);
@@ -68,6 +68,11 @@ static void empty_disk(struct world *w, struct node *n)
     if (w->plan.needs_marker) {
         fake_fs_put(n->fs, "/d/initialize", "", 0);
     }
+}
+
+static void empty_disk(struct world *w, struct node *n)
+{
+    operator_empty_disk(w, n);
     node_start_after(w, n, world_below(w, START_US_MAX));
 }
 
