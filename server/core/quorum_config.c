@@ -194,6 +194,16 @@ bool quorum_config_has_quorum(const struct quorum_config *c, quorum_has_fn *has,
     return c->has_groups ? has_hierarchical_quorum(c, has, arg) : has_majority(c, has, arg);
 }
 
+static bool is_same_sid(const void *arg, int64_t sid)
+{
+    return *(const int64_t *)arg == sid;
+}
+
+bool quorum_config_is_quorum_alone(const struct quorum_config *c, int64_t sid)
+{
+    return quorum_config_has_quorum(c, is_same_sid, &sid);
+}
+
 /* How many of those who vote in both a quorum of c needs at least, if all that vote in c alone are in it. */
 static int32_t least_shared(const struct quorum_config *c, int32_t shared)
 {

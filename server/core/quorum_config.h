@@ -142,6 +142,8 @@ typedef bool quorum_has_fn(const void *arg, int64_t sid);
 /* Whether the voters of whom has says yes make a quorum: more than half of them; or, with groups, more than half of the
  * groups that have votes, each with more than half of its votes. */
 bool quorum_config_has_quorum(const struct quorum_config *c, quorum_has_fn *has, const void *arg);
+/* Returns whether this server is a quorum by itself, as the only voter or by its weight. */
+bool quorum_config_is_quorum_alone(const struct quorum_config *c, int64_t sid);
 /* Whether a quorum of a and one of b can have no server in common, so that each has a leader of its own. With groups
  * that is so whenever they differ. */
 bool quorum_config_may_part(const struct quorum_config *a, const struct quorum_config *b);

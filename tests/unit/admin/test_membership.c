@@ -262,6 +262,21 @@ static void test_F18_a_strict_member_does_not_start_as_the_only_voter(void **sta
     }
 }
 
+/* The record is ignored here, because it has none of the addresses of the lines. */
+static void test_F18_new_weights_do_not_make_a_strict_member_a_quorum(void **state)
+{
+    (void)state;
+    static const char weighted[] = "server.1=x:1:2\nserver.2=y:1:2\nserver.3=z:1:2\ngroup.1=1:2:3\n"
+                                   "weight.1=3\nstrictMembership=true\n";
+    record_members(three_members);
+    assert_int_equal(init(weighted, "1"), -EINVAL);
+    assert_int_equal(init(weighted, "2"), 0);
+    record_members(weighted);
+    assert_int_equal(init(weighted, "1"), 0);
+    remove_record();
+    assert_int_equal(init(weighted, "1"), 0);
+}
+
 static void save_setting(const char *line)
 {
     struct config *cfg = parse(line);
@@ -326,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_F1_a_new_zoo_cfg_does_not_make_others_members),
         cmocka_unit_test(test_D2_who_has_seen_other_members_knows_them_after_a_restart),
         cmocka_unit_test(test_F18_a_strict_member_does_not_start_as_the_only_voter),
+        cmocka_unit_test(test_F18_new_weights_do_not_make_a_strict_member_a_quorum),
         cmocka_unit_test(test_F18_the_setting_lasts_until_a_start_with_false),
         cmocka_unit_test(test_a_member_without_its_ensemble_knows_that_at_each_start),
     };

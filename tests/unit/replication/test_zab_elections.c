@@ -60,6 +60,21 @@ static void test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later
     }
 }
 
+/* If the learner passed that round, the elected server would follow it into the next one, and that
+ * vote would make the other learners look again. */
+static void test_E10_the_learner_joins_the_round_and_counts_no_failure(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_third(&f);
+    hear_vote(&f, 3, 3, 3);
+    assert_int_equal(f.z.election.logical_clock, 3);
+    assert_int_equal(f.z.short_roles, 0);
+    tick(&f, FINALIZE_MS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
 static void test_E13_a_learner_dials_until_sync_limit(void **state)
 {
     (void)state;
@@ -138,6 +153,41 @@ static void test_E11_a_voter_that_cannot_lead_is_no_substitute(void **state)
         assert_int_equal(f.z.election.proposal.leader, 3);
         fini(&f);
     }
+}
+
+/* The substitute would step down for a follower of a later epoch (E5), again and again. */
+static void test_E11_a_substitute_must_show_an_epoch_as_late_as_the_winners(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t candidate;
+        int64_t epoch;
+        int64_t vote;
+    } cases[] = { { 1, 1, 1 }, { 1, 0, 3 }, { 2, 1, 3 } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        init(&f, 3, (struct zab_start){ .accepted_epoch = 1, .current_epoch = 1 });
+        win(&f, 1);
+        tick(&f, SYNC_MS);
+        hear(&f, 1,
+             (struct notification){ STATE_LOOKING, cases[i].candidate, 0, 3, cases[i].epoch, 0,
+                                    SLICE_NULL });
+        assert_int_equal(f.z.role, STATE_LOOKING);
+        assert_int_equal(f.z.election.proposal.leader, cases[i].vote);
+        fini(&f);
+    }
+}
+
+static void test_E11_a_substitute_whose_name_stops_resolving_loses_the_vote(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 3, without_txn);
+    win(&f, 1);
+    be_given_up_by(&f, 1, 0);
+    step(&f, (struct zab_event){ .type = ZAB_ON_MISSING, .missing = { 1, true } });
+    assert_int_equal(f.z.election.proposal.leader, 3);
+    fini(&f);
 }
 
 static void test_E11_a_winner_with_a_txn_has_no_substitute(void **state)
@@ -248,9 +298,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round),
+        cmocka_unit_test(test_E10_the_learner_joins_the_round_and_counts_no_failure),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
+        cmocka_unit_test(test_E11_a_substitute_must_show_an_epoch_as_late_as_the_winners),
+        cmocka_unit_test(test_E11_a_substitute_whose_name_stops_resolving_loses_the_vote),
         cmocka_unit_test(test_E11_a_winner_with_a_txn_has_no_substitute),
         cmocka_unit_test(test_E12_the_pause_starts_anew_only_after_serving_under_another_leader),
         cmocka_unit_test(test_E13_a_learner_dials_until_sync_limit),
