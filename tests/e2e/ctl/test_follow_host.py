@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.ctl import ZKFSCTL, await_log
+from harness.inotify import Inotify
 from harness.waiting import holds_for, wait_for
 
 JOB = b"""import os, time
@@ -157,6 +158,24 @@ def test_follower_without_a_reload_leaves_the_installed_file_untouched(ctl, moun
     words = ["follow", mount / "conf", "--to", target, "--group", mount / "group", "--settle", "20ms"]
     await_log(ctl.start(*words, "--verify", f"stat -c %.9Z {target} >ctime"), "applied")
     assert (target.stat().st_ctime_ns, os.listxattr(target)) == (int(ctl.lines("ctime")[0].replace(".", "")), [])
+
+
+@pytest.mark.parametrize("reload, events", [([], [(".zkfsctl-wake.conf~", {"ATTRIB"})]), (["--", "true"], [("conf", {"ATTRIB"})])], ids=["watched", "reloaded"])
+def test_watcher_of_the_directory_wakes_after_the_verification(bench, ctl, mount, near_state_dir, reload, events):
+    """A path unit misses the install during its job. An event with the target's name would restart other watchers twice."""
+    (near_state_dir / "conf").write_text("one")
+    mount.write("conf", b"two")
+    words = ["follow", mount / "conf", "--to", near_state_dir / "conf", "--group", mount / "group", "--settle", 0, "--timeout", "1h"]
+    follower = ctl.start(*words, "--verify", "touch busy; until [ -e go ]; do sleep 0.02; done", *reload)
+    wait_for("the verification runs", bench.path("busy").exists)
+    watcher = Inotify(bench, near_state_dir, [near_state_dir], events=["create", "delete", "move", "attrib", "close_write"])
+    try:
+        bench.path("go").touch()
+        await_log(follower, "applied")
+        watcher.flush()
+    finally:
+        watcher.stop()
+    assert [(event.path, event.flags) for event in watcher.events] == events and os.listdir(near_state_dir) == ["conf"]
 
 
 def test_file_installed_beside_another_change_wakes_its_watcher_again(ctl, mount, near_state_dir):
