@@ -162,9 +162,14 @@ enum follow_verdict follow_verdict(const struct follow *f)
     return outcomes[f->outcome].verdict;
 }
 
+bool follow_owes_outcome(const struct follow *f)
+{
+    return f->turn.state != REPORT_NONE;
+}
+
 static void change_turn(struct follow *f, enum turn_change change)
 {
-    bool is_open = f->turn.state != REPORT_NONE;
+    bool is_open = follow_owes_outcome(f);
     if (change == TURN_OPEN) {
         zk_assert(!is_open);
         f->turn = f->report;

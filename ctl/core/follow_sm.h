@@ -44,7 +44,7 @@ enum follow_state {
     FOLLOW_READ_TO_ERASE,   /* as READ; under that lock, so that a lagging host erases nothing */
     FOLLOW_ERASE,           /* makes that turn pending, and releases it: OK */
     FOLLOW_REPORT,          /* releases the turn and the candidate, and publishes report: OK */
-    FOLLOW_REPORT_ERROR,    /* as REPORT, after an error */
+    FOLLOW_REPORT_ERROR,    /* as REPORT, after an error; see follow_owes_outcome */
     FOLLOW_IDLE,            /* waits for a change: OK, HANGUP */
     FOLLOW_BACK_OFF,        /* as IDLE, but for a limited time */
     FOLLOW_DONE,
@@ -99,6 +99,10 @@ void follow_init(struct follow *f, const char *host);
 bool follow_accepts(const struct follow *f, enum follow_event event);
 
 enum follow_verdict follow_verdict(const struct follow *f);
+
+/* Returns whether the host has begun a turn and has not yet recorded its outcome. The host then
+ * keeps the turn's lock through FOLLOW_REPORT_ERROR, and FOLLOW_RECORD repeats the write. */
+bool follow_owes_outcome(const struct follow *f);
 
 /* The state must accept the event. detail is NULL for an event that has none. */
 void follow_step(struct follow *f, enum follow_event event, const char *detail);

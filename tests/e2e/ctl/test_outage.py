@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""zkfsctl lock and barrier while the mount has no server."""
+"""zkfsctl lock, barrier and follow while the mount has no server."""
+import contextlib
 import fcntl
+import os
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -9,9 +12,18 @@ from harness.bench import BROKEN_LINE, NO_QUORUM
 from harness.ctl import ZKFSCTL, await_log
 from harness.ensemble import freeze, log_bytes
 from harness.mounts import Mount
+from harness.publishing import start_followers
 from harness.waiting import wait_for
 
 VERBS = {"lock": [], "barrier": [1]}
+
+
+def open_files_of(pid):
+    files = []
+    for fd in Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            files.append(os.readlink(fd))
+    return files
 
 
 @pytest.mark.own_server(tickTime=500)
@@ -96,6 +108,30 @@ def test_lock_requested_as_the_quorum_goes_is_granted_when_it_returns(bench, new
         assert waiter.wait() == 0
     finally:
         mount.close()
+
+
+@pytest.mark.parametrize("ending", ["server returns", "mount is replaced"])
+def test_follower_keeps_its_turn_through_an_outage(bench, ctl, new_mount, tap, zk, ending):
+    bench.expect_log(BROKEN_LINE)
+    zk.create("/conf", b"old")
+    cut, direct = new_mount("cut", hosts=tap.hosts, options=["session_timeout=40", "timeout=0.2"]), new_mount("direct")
+    bench.path("link").symlink_to(cut.path)
+    start_followers(ctl, bench.path("link"), "a")
+    follower = ctl.started[-1]
+    bench.path("hold-a").touch()
+    zk.set("/conf", b"new")
+    wait_for("the follower verifies the value", bench.path("busy").exists)
+    tap.cut()
+    bench.path("hold-a").unlink()
+    await_log(follower, "cannot record the outcome")
+    wait_for("the follower has reported", lambda: "conf: applied" in follower.log().partition("cannot record the outcome")[2])
+    turn = str(cut / "rollout/turns/1")
+    assert turn in open_files_of(follower.pid)
+    if ending == "mount is replaced":
+        bench.run(["ln", "-sfn", direct.path, "link"])
+        wait_for("the follower lets go", lambda: turn not in open_files_of(follower.pid))
+    tap.mend()
+    wait_for("the outcome is recorded", lambda: b"state applied" in zk.get("/rollout/turns/1")[0])
 
 
 def test_read_only_mount_is_no_outage(ctl, new_mount, zk):

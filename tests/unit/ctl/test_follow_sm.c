@@ -279,7 +279,9 @@ static enum follow_event record_turn(struct host *h)
     is_ours |= strcmp(turn->host, h->sm.turn.host) == 0 &&
                report_state_for(turn, h->sm.turn.version) == REPORT_RUNNING;
     enum follow_event event = is_ours ? write_turn(h, &h->sm.turn) : FOLLOW_ON_OK;
-    release_turn(h);
+    if (event == FOLLOW_ON_OK || world.turns[h->turn].holder != index_of(h)) {
+        release_turn(h);
+    }
     return event;
 }
 
@@ -383,7 +385,9 @@ static enum follow_event perform(struct host *h, char *detail)
         return inspect(h);
     case FOLLOW_REPORT:
     case FOLLOW_REPORT_ERROR:
-        release_turn(h);
+        if (!follow_owes_outcome(&h->sm)) {
+            release_turn(h);
+        }
         return publish(h);
     case FOLLOW_IDLE:
     case FOLLOW_BACK_OFF:
