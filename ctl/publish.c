@@ -23,6 +23,7 @@
 #include "ctl/core/publish_sm.h"
 #include "ctl/ctl.h"
 #include "ctl/publish/history.h"
+#include "ctl/publish/protect.h"
 #include "ctl/publish/store.h"
 #include "ctl/rollout.h"
 
@@ -37,6 +38,7 @@ struct publisher {
     struct group group;           /* with --group */
     struct monitor monitor;       /* with --group */
     int history_lock, group_lock; /* -1: not held */
+    mode_t source_mode;           /* with the file type; 0: unknown */
     int64_t deadline_ms;          /* starts again before and after each wait for the hosts */
 };
 
@@ -63,6 +65,13 @@ static int read_input(const char *name, bool is_optional, struct file_value *out
     return status;
 }
 
+static mode_t read_mode(const char *name)
+{
+    struct stat st;
+    int result = strcmp(name, "-") == 0 ? fstat(STDIN_FILENO, &st) : stat(name, &st);
+    return result == 0 ? st.st_mode : 0;
+}
+
 static int read_inputs(struct publisher *p)
 {
     const char *source = p->o->operands[0];
@@ -75,6 +84,7 @@ static int read_inputs(struct publisher *p)
             strcmp(source, "-") == 0 ? "standard input" : source);
         return CTL_EXIT_FAILED;
     }
+    p->source_mode = read_mode(source);
     return p->o->base ? read_input(p->o->base, true, &p->sm.base) : 0;
 }
 
@@ -121,6 +131,35 @@ static int find_places(struct publisher *p)
     }
     history_dir_init(&p->history, &p->history_dir, &p->file);
     return check_history_place(p);
+}
+
+/* Returns the stored permissions of the published file, or 0 if they are unknown. */
+static mode_t read_published_mode(const struct publisher *p)
+{
+    struct protection found;
+    int err = protect_read(p->file.path, &found);
+    free(found.acl);
+    return err ? 0 : found.mode & 0777;
+}
+
+/* --mode does not change an existing file, but a user who gives it relies on the file's mode. */
+static int check_existing_mode(const struct publisher *p)
+{
+    int wanted = p->o->access.mode;
+    if (wanted < 0 || access(p->file.path, F_OK) != 0) {
+        return 0;
+    }
+    if (store_ignores_modes(p->file.path)) {
+        return say_cannot("publish to", p->o->path, -CTL_ENOMODES);
+    }
+    mode_t mode = read_published_mode(p);
+    if (protection_is_more_readable(mode, (mode_t)wanted)) {
+        say("warning: %s exists and keeps its mode %03o, because --mode applies only to a new "
+            "file; "
+            "use chmod to restrict it",
+            p->o->path, (unsigned)mode);
+    }
+    return 0;
 }
 
 /* ---- the operations ---------------------------------------------------------------------------------------------------- */
@@ -237,6 +276,20 @@ static enum publish_event load(struct publisher *p)
     return signals_stop() ? PUBLISH_ON_STOP : event;
 }
 
+/* The mode of a pipe or a terminal says nothing about the value that comes through it. */
+static void warn_if_exposed(const struct publisher *p)
+{
+    if (p->o->access.mode >= 0 || !S_ISREG(p->source_mode) || !say_has_terminal()) {
+        return;
+    }
+    mode_t mode = read_published_mode(p);
+    if (protection_is_more_readable(mode, p->source_mode)) {
+        say("warning: the new file %s has mode %03o, although its source has mode %03o; to keep a "
+            "new file private, give --mode on a mount with -o posix",
+            p->o->path, (unsigned)mode, (unsigned)(p->source_mode & 0777));
+    }
+}
+
 static enum publish_event create(const struct publisher *p)
 {
     struct protection before = { 0 };
@@ -247,8 +300,12 @@ static enum publish_event create(const struct publisher *p)
         event = event_of(history_read_last_protection(&p->history, round, &before));
     }
     if (event == PUBLISH_ON_OK) {
-        int err = store_create(p->file.path, &p->sm.value.bytes, was_deleted ? &before : NULL);
+        const struct store_access access = { was_deleted ? &before : NULL, p->o->access.mode };
+        int err = store_create(p->file.path, &p->sm.value.bytes, &access);
         event = conclude(err, "create", p->o->path);
+    }
+    if (event == PUBLISH_ON_OK) {
+        warn_if_exposed(p);
     }
     free(before.acl);
     return event;
@@ -459,8 +516,11 @@ static int run_in_group(struct publisher *p)
     return status;
 }
 
-static char *name_author(const char *host)
+static char *name_author(const char *name, const char *host)
 {
+    if (name) {
+        return xasprintf("%s@%s", name, host);
+    }
     const struct passwd *user = getpwuid(getuid());
     if (user) {
         return xasprintf("%s@%s", user->pw_name, host);
@@ -470,10 +530,11 @@ static char *name_author(const char *host)
 
 int ctl_publish(const struct ctl_options *o)
 {
-    char *author = name_author(o->host);
+    char *author = name_author(o->author, o->host);
     struct publisher p = { .o = o, .history_lock = -1, .group_lock = -1 };
     p.sm = (struct publish){ .author = author,
                              .message = o->message ? o->message : "",
+                             .keep = (size_t)o->keep,
                              .has_group = o->group != NULL,
                              .retries = o->retry,
                              .history = o->history ? PUBLISH_KEEPS_HISTORY : PUBLISH_NO_HISTORY };
@@ -481,6 +542,9 @@ int ctl_publish(const struct ctl_options *o)
     int status = read_inputs(&p);
     if (!status) {
         status = find_places(&p);
+    }
+    if (!status) {
+        status = check_existing_mode(&p);
     }
     if (!status) {
         status = o->group ? run_in_group(&p) : run(&p);

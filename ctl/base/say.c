@@ -110,6 +110,8 @@ const char *say_reason(int err)
                "check for a link to a parent directory";
     case CTL_ESIZE:
         return "File too large: the limit is 64 MiB and 200,000 entries in total";
+    case CTL_ENOMODES:
+        return "the mount does not store modes; --mode needs a mount with -o posix";
     case ESHUTDOWN:
         return "the mount's daemon is stopping";
     case ENOTCONN:

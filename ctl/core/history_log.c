@@ -13,6 +13,7 @@ enum { FORMAT = 1, NUMBER_DIGITS_MAX = 18 };
 
 static const char format_key[] = "zkfsctl ";
 static const char file_key[] = "file ";
+static const char keep_key[] = "keep ";
 
 static const char *const state_names[] = {
     [HISTORY_PENDING] = "pending",   [HISTORY_DROPPED] = "dropped",   [HISTORY_STORED] = "stored",
@@ -52,12 +53,22 @@ static char *escape(const char *text, const char *special, size_t bytes_max)
     return buf_take_str(&out);
 }
 
-bool history_log_fits_message(const char *message)
+static bool fits_escaped(const char *text, const char *special, size_t bytes_max)
 {
-    char *escaped = escape(message, "\\", SIZE_MAX);
-    bool fits = strlen(escaped) <= HISTORY_MESSAGE_BYTES;
+    char *escaped = escape(text, special, SIZE_MAX);
+    bool fits = strlen(escaped) <= bytes_max;
     free(escaped);
     return fits;
+}
+
+bool history_log_fits_message(const char *message)
+{
+    return fits_escaped(message, "\\", HISTORY_MESSAGE_BYTES);
+}
+
+bool history_log_fits_user(const char *name)
+{
+    return fits_escaped(name, "\\ ", HISTORY_USER_BYTES);
 }
 
 char *history_log_name_file(const char *dir, const char *file)
@@ -160,10 +171,32 @@ struct history_entry *history_log_find_recent(const struct history_log *log, siz
     return NULL;
 }
 
+size_t history_log_get_keep(const struct history_log *log)
+{
+    return log->keep > 0 ? log->keep : HISTORY_KEEP_DEFAULT;
+}
+
+void history_log_set_keep(struct history_log *log, size_t keep)
+{
+    zk_assert(keep >= HISTORY_KEEP_MIN);
+    zk_assert(keep <= HISTORY_KEEP_MAX);
+    struct buf header = BUF_EMPTY;
+    char *rest = log->header;
+    for (const char *line; (line = strsep(&rest, "\n")) != NULL && line[0];) {
+        if (strncmp(line, keep_key, strlen(keep_key)) != 0) {
+            buf_printf(&header, "%s\n", line);
+        }
+    }
+    buf_printf(&header, "%s%zu\n", keep_key, keep);
+    free(log->header);
+    log->header = buf_take_str(&header);
+    log->keep = keep;
+}
+
 bool history_log_is_expired(const struct history_log *log, int64_t number)
 {
     size_t newer = 0;
-    for (size_t i = log->count; i-- > 0 && newer < HISTORY_COPIES_MAX;) {
+    for (size_t i = log->count; i-- > 0 && newer < history_log_get_keep(log);) {
         const struct history_entry *e = &log->entries[i];
         if (e->number == number) {
             return e->state == HISTORY_DROPPED;
@@ -242,6 +275,17 @@ static enum history_fault parse_format(const char *line)
     return format == FORMAT ? HISTORY_INTACT : HISTORY_DAMAGED;
 }
 
+/* A faulty number counts as damage, because the default could delete values that were to stay. */
+static bool parse_keep(struct history_log *log, const char *text)
+{
+    int64_t keep = history_log_parse_number(text);
+    if (log->keep > 0 || keep < HISTORY_KEEP_MIN || keep > HISTORY_KEEP_MAX) {
+        return false;
+    }
+    log->keep = (size_t)keep;
+    return true;
+}
+
 /* Parses a line other than the first, which begins at this offset of text. */
 static bool parse_line(struct history_log *log, char *line, const struct buf *text, size_t offset)
 {
@@ -251,6 +295,9 @@ static bool parse_line(struct history_log *log, char *line, const struct buf *te
     if (!line[0]) {
         log->header = xstrndup((const char *)buf_head(text), offset);
         return log->file != NULL;
+    }
+    if (strncmp(line, keep_key, strlen(keep_key)) == 0) {
+        return parse_keep(log, line + strlen(keep_key));
     }
     if (strncmp(line, file_key, strlen(file_key)) != 0) {
         return line[0] >= 'a' && line[0] <= 'z';

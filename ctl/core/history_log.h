@@ -10,8 +10,11 @@
 #include "common/buf.h"
 
 enum {
-    HISTORY_COPIES_MAX = 20,
     HISTORY_ENTRIES_MAX = 1000,
+    HISTORY_KEEP_DEFAULT = 20,
+    HISTORY_KEEP_MIN = 2, /* a repeated publish needs the value before the newest for its restore */
+    HISTORY_KEEP_MAX = HISTORY_ENTRIES_MAX,
+    HISTORY_USER_BYTES = 128, /* as escaped; leaves room in the author for "@" and a host's name */
     HISTORY_AUTHOR_BYTES = 200, /* as escaped; with these two limits, a full log fits in a znode */
     HISTORY_MESSAGE_BYTES = 500,
 };
@@ -41,6 +44,7 @@ struct history_log {
     char *file;                    /* the value of the key "file" */
     struct history_entry *entries; /* oldest first */
     size_t count;
+    size_t keep; /* the value of the key "keep"; 0: the header has none */
 };
 
 enum history_fault { HISTORY_INTACT, HISTORY_DAMAGED, HISTORY_NEWER };
@@ -57,6 +61,8 @@ void history_log_format(const struct history_log *log, struct buf *out);
 char *history_log_name_file(const char *dir, const char *file);
 /* Whether history_log_append keeps the whole message. */
 bool history_log_fits_message(const char *message);
+/* Returns whether a user's name is short enough for the author of an entry. */
+bool history_log_fits_user(const char *name);
 /* Parses an entry's number, which is also the name of its copy. Returns 0 for any other text. */
 int64_t history_log_parse_number(const char *text);
 
@@ -66,6 +72,10 @@ int64_t history_log_append(struct history_log *log, const char *time, const char
 struct history_entry *history_log_find(const struct history_log *log, int64_t number);
 /* Returns the newest entry for age 0, the one before it for 1, and so on. Skips dropped entries. */
 struct history_entry *history_log_find_recent(const struct history_log *log, size_t age);
+/* Returns how many values keep their copies. */
+size_t history_log_get_keep(const struct history_log *log);
+/* Records in the header how many values keep their copies. The number must be within its limits. */
+void history_log_set_keep(struct history_log *log, size_t keep);
 /* Whether the copy with this number is to be deleted. */
 bool history_log_is_expired(const struct history_log *log, int64_t number);
 

@@ -115,3 +115,8 @@ bool protection_mode_is_within(const struct protection *p, const struct protecti
     }
     return classes == 0 || (p->group == limit->group && (classes & ~allowed) == 0);
 }
+
+bool protection_is_more_readable(mode_t mode, mode_t limit)
+{
+    return !(limit & S_IROTH) && (mode & ~limit & (S_IRGRP | S_IROTH)) != 0;
+}

@@ -23,5 +23,7 @@ bool protection_acl_is_within(const struct protection *p, const struct protectio
 /* The same for modes. The caller is a user whom limit is known to admit. */
 bool protection_mode_is_within(const struct protection *p, const struct protection *limit,
                                uid_t caller);
+/* Returns whether a mode lets the group or other users read, although the limit does not. */
+bool protection_is_more_readable(mode_t mode, mode_t limit);
 
 #endif

@@ -423,10 +423,25 @@ static enum publish_state next_state(struct publish *p, enum publish_event event
     return finish(p, PUBLISH_STOPPED);
 }
 
+/* Each save deletes the expired copies. So a higher limit applies from the first save, but a lower
+ * limit applies only once the value is stored, and a refused publish deletes nothing by it. */
+static void apply_keep(struct publish *p)
+{
+    struct history_log *log = &p->round.log;
+    if (p->keep == 0 || p->history != PUBLISH_KEEPS_HISTORY) {
+        return;
+    }
+    if ((p->state == PUBLISH_PREPARE && p->keep > history_log_get_keep(log)) ||
+        (p->state == PUBLISH_COMMIT && p->goal == PUBLISH_TO_RECORD_STORE)) {
+        history_log_set_keep(log, p->keep);
+    }
+}
+
 void publish_step(struct publish *p, enum publish_event event)
 {
     zk_assert(p->state != PUBLISH_DONE);
     p->state = next_state(p, event);
+    apply_keep(p);
     if (p->state == PUBLISH_LOAD) {
         clear_round(&p->round);
     } else if (p->state == PUBLISH_STORE) {

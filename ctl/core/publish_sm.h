@@ -104,6 +104,7 @@ struct publish {
     struct file_value value;
     struct file_value base; /* missing: any value may be replaced */
     const char *author, *message;
+    size_t keep; /* how many values the history is to keep; 0: as many as before */
     bool has_group, retries;
     enum publish_history history;
 

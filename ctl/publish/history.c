@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -200,14 +201,15 @@ static int remove_unlisted(const struct history *h, const char *path)
 }
 
 /* Replaces the leftover of an interrupted round, which a reader may have open under an earlier mode. */
-static int create_protected(const struct history *h, const char *path, const struct buf *bytes)
+static int create_protected(const struct history *h, const char *path, const struct buf *bytes,
+                            const struct protection *model)
 {
     int err = access(path, F_OK) == 0 ? remove_unlisted(h, path) : 0;
     if (err) {
         return err;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    err = fd < 0 ? -errno : protect_like(fd, &h->protection);
+    err = fd < 0 ? -errno : protect_like(fd, model);
     if (!err) {
         err = files_write_and_sync(fd, bytes);
     }
@@ -215,17 +217,21 @@ static int create_protected(const struct history *h, const char *path, const str
     return err;
 }
 
-/* The header precedes the first copy, since a directory with files and no log is refused. */
+/* The header precedes the first copy, since a directory with files and no log is refused.
+ * The log is rewritten later, so its owner may write it even if the file is read-only. */
 static int create_log(struct history *h, const struct history_log *log)
 {
+    struct protection writable = h->protection;
+    writable.mode |= S_IWUSR;
     history_log_format(&(struct history_log){ .header = log->header }, &h->text.bytes);
-    return report("create", h->log, create_protected(h, h->log, &h->text.bytes));
+    return report("create", h->log, create_protected(h, h->log, &h->text.bytes, &writable));
 }
 
 static int write_copy(const struct history *h, const struct publish_copy *copy)
 {
     char *path = path_of_copy(h, copy->number);
-    int err = report("copy the value to", path, create_protected(h, path, &copy->value.bytes));
+    int err = report("copy the value to", path,
+                     create_protected(h, path, &copy->value.bytes, &h->protection));
     free(path);
     return err;
 }

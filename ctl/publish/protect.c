@@ -51,14 +51,33 @@ static int set_owner_and_mode(int fd, const struct protection *model)
     return result == 0 || errno == EPERM ? 0 : -errno;
 }
 
+static int set_acl(int fd, const char *acl)
+{
+    return fsetxattr(fd, acl_attribute, acl, strlen(acl), 0) == 0 ? 0 : -errno;
+}
+
+/* The kernel lets even the owner set an attribute only on a writable file. If the new ACL forbids
+ * the second chmod, the file stays writable by its owner, which exposes nothing. */
+static int set_acl_of_read_only_file(int fd, const char *acl)
+{
+    struct stat st;
+    if (fstat(fd, &st) != 0 || (st.st_mode & S_IWUSR) || fchmod(fd, st.st_mode | S_IWUSR) != 0) {
+        return -EACCES;
+    }
+    int err = set_acl(fd, acl);
+    (void)fchmod(fd, st.st_mode);
+    return err;
+}
+
 /* The ACL comes last, since it may deny the mount any further change. */
 int protect_like(int fd, const struct protection *model)
 {
     int err = set_owner_and_mode(fd, model);
-    if (!err && fsetxattr(fd, acl_attribute, model->acl, strlen(model->acl), 0) != 0) {
-        err = -errno;
+    if (err) {
+        return err;
     }
-    return err;
+    err = set_acl(fd, model->acl);
+    return err == -EACCES ? set_acl_of_read_only_file(fd, model->acl) : err;
 }
 
 int protect_as_before(int fd, const struct protection *before)

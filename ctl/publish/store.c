@@ -14,6 +14,7 @@
 
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/program.h"
 #include "ctl/publish/protect.h"
 
 int store_read(const char *path, struct file_value *out)
@@ -45,10 +46,62 @@ static int apply_umask(int fd)
     return fchmod(fd, 0666 & ~mask) == 0 || errno == EPERM ? 0 : -errno;
 }
 
-static int fill_temporary(int fd, const struct buf *bytes, const struct protection *before)
+/* Tests the mount with an empty file of the caller's, which is left with mode 0600. A mount without
+ * -o posix may show any other mode by its umask=, but it never shows a file as executable. */
+static int check_modes_are_stored(int fd)
 {
-    int err = before ? protect_as_before(fd, before) : apply_umask(fd);
+    struct stat st;
+    if (fchmod(fd, S_IRWXU) != 0 || fstat(fd, &st) != 0) {
+        return errno == EPERM ? -CTL_ENOMODES : -errno;
+    }
+    if ((st.st_mode & 0777) != S_IRWXU) {
+        return -CTL_ENOMODES;
+    }
+    return fchmod(fd, S_IRUSR | S_IWUSR) == 0 ? 0 : -errno;
+}
+
+static int protect_new(int fd, const struct store_access *access)
+{
+    if (access->mode < 0) {
+        return access->before ? protect_as_before(fd, access->before) : apply_umask(fd);
+    }
+    int err = check_modes_are_stored(fd);
+    if (err) {
+        return err;
+    }
+    if (!access->before) {
+        return fchmod(fd, (mode_t)access->mode) == 0 ? 0 : -errno;
+    }
+    struct protection wanted = *access->before;
+    wanted.mode = (mode_t)access->mode;
+    return protect_as_before(fd, &wanted);
+}
+
+static int fill_temporary(int fd, const struct buf *bytes, const struct store_access *access)
+{
+    int err = protect_new(fd, access);
     return err ? err : files_write(fd, buf_head(bytes), buf_readable(bytes));
+}
+
+/* Returns a template for mkostemp, which the caller frees. */
+static char *name_temporary(const char *path)
+{
+    const char *name = files_base_name(path);
+    bool has_room = strlen(name) + strlen("..XXXXXX") <= NAME_MAX;
+    return xasprintf("%.*s.%s.XXXXXX", (int)(name - path), path, has_room ? name : "zkfsctl");
+}
+
+bool store_ignores_modes(const char *path)
+{
+    char *temporary = name_temporary(path);
+    int fd = mkostemp(temporary, O_CLOEXEC);
+    bool ignores = fd >= 0 && check_modes_are_stored(fd) == -CTL_ENOMODES;
+    if (fd >= 0) {
+        unlink(temporary);
+        close(fd);
+    }
+    free(temporary);
+    return ignores;
 }
 
 /* If this host has removed, renamed or replaced the file, fsync succeeds and stores nothing at the path. */
@@ -78,14 +131,12 @@ static int store_renamed(int fd, const char *path)
 
 /* With O_EXCL the mount would create the znode empty, and followers could install that. The close comes last, so that
  * a watcher on this host gets IN_CLOSE_WRITE for the new name. */
-static int create_by_rename(const char *dir, const char *path, const struct buf *bytes,
-                            const struct protection *before)
+static int create_by_rename(const char *path, const struct buf *bytes,
+                            const struct store_access *access)
 {
-    const char *name = files_base_name(path);
-    bool has_room = strlen(name) + strlen("..XXXXXX") <= NAME_MAX;
-    char *temporary = xasprintf("%s/.%s.XXXXXX", dir, has_room ? name : "zkfsctl");
+    char *temporary = name_temporary(path);
     int fd = mkostemp(temporary, O_CLOEXEC);
-    int err = fd < 0 ? -errno : fill_temporary(fd, bytes, before);
+    int err = fd < 0 ? -errno : fill_temporary(fd, bytes, access);
     if (!err && renameat2(AT_FDCWD, temporary, AT_FDCWD, path, RENAME_NOREPLACE) != 0) {
         err = -errno;
     }
@@ -101,24 +152,32 @@ static int create_by_rename(const char *dir, const char *path, const struct buf 
 
 /* For the file of dir_data=, which has its directory's znode, and for a value that fits a setData but no create. */
 static int create_in_place(const char *path, const struct buf *bytes,
-                           const struct protection *before)
+                           const struct store_access *access)
 {
-    int fd =
-        open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, before ? before->mode & 0777 : 0666);
-    int err = fd < 0 ? -errno : files_write_and_sync(fd, bytes);
+    mode_t mode = access->before ? access->before->mode & 0777 : 0666;
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, access->mode < 0 ? mode : 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = access->mode < 0 ? 0 : protect_new(fd, access);
+    if (err) {
+        unlink(path);
+    } else {
+        err = files_write_and_sync(fd, bytes);
+    }
     files_close(fd);
     return err;
 }
 
-int store_create(const char *path, const struct buf *bytes, const struct protection *before)
+int store_create(const char *path, const struct buf *bytes, const struct store_access *access)
 {
     char *parent = files_parent(path);
     int err = files_make_directory(parent);
     if (!err) {
-        err = create_by_rename(parent, path, bytes, before);
+        err = create_by_rename(path, bytes, access);
     }
     if (err == -EXDEV) { /* the mount has found that a plain copy exposes nothing */
-        err = create_in_place(path, bytes, before);
+        err = create_in_place(path, bytes, access);
     }
     free(parent);
     return err == -EEXIST ? -ESTALE : err;

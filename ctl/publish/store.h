@@ -10,11 +10,21 @@
 
 enum { STORE_BYTES_MAX = 64 << 20 };
 
+/* How a new file is protected. Without either member, the umask decides its mode. */
+struct store_access {
+    const struct protection *before; /* of the deleted file, for protect_as_before; NULL: none */
+    int mode;                        /* takes precedence over the mode in before; -1: none */
+};
+
 /* Reads the stored bytes. A missing file is no error. */
 int store_read(const char *path, struct file_value *out);
-/* Creates a file with its bytes and its protection in one step, after its parents: -ESTALE if the name exists. before is for
- * protect_as_before, or NULL. SIGKILL can leave a file .NAME.XXXXXX beside it. */
-int store_create(const char *path, const struct buf *bytes, const struct protection *before);
+/* Creates a file with its bytes and its protection in one step, after its parents. Returns -ESTALE
+ * if the name exists, and -CTL_ENOMODES if a mode is given and the mount does not store modes.
+ * SIGKILL can leave a file .NAME.XXXXXX beside the new file. */
+int store_create(const char *path, const struct buf *bytes, const struct store_access *access);
+/* Returns whether the mount of an existing file is known to ignore or refuse modes. The test needs
+ * a temporary file beside that file, so the result is false if the caller may not create one. */
+bool store_ignores_modes(const char *path);
 /* Whether a write is known to be denied. */
 bool store_is_denied(const char *path);
 /* Compare-and-set: -ESTALE if the file does not have the expected bytes. SIGKILL can leave the new bytes padded (file_value_is_padded). */

@@ -11,6 +11,7 @@ from kazoo.security import make_acl, make_digest_acl
 from harness.bench import REPO
 from harness.ctl import ZKFSCTL, await_log
 from harness.publishing import entries_of, start_followers, states_of, words_of
+from harness.terminal import Terminal
 from harness.waiting import wait_for
 
 HEADER = b"zkfsctl 1\nfile ../conf\n\n"
@@ -45,6 +46,27 @@ def test_long_history_is_cut_and_costs_no_more_requests(ctl, mount, zk):
         costs.append(mount.requests() - before)
     assert sorted(zk.get_children("/history")) == [*map(str, range(4905, 4925)), "log"] and len(entries_of(zk)) == 1000
     assert min(costs[-5:]) < min(costs[1:6]) + 10, costs  # an old copy is deleted
+
+
+def test_keep_lasts_and_a_refused_publish_does_not_lower_it(bench, ctl, mount, zk):
+    def copies():
+        return sorted(int(name) for name in zk.get_children("/history") if name != "log")
+
+    bench.expect_log(REFUSED_SAVE)
+    zk.create("/history/log", HEADER + b"".join(b"%d 2026-12-31T21:06:55Z - found\n" % n for n in range(1, 21)), makepath=True)
+    for path in "/conf", *(f"/history/{n}" for n in range(1, 21)):
+        zk.create(path, path.encode())
+    assert ctl.run(*words_of(mount), "--keep", 23, stdin="a").returncode == 0 and copies() == [*range(1, 23)]
+    assert [ctl.run(*words_of(mount), stdin=value).returncode for value in "bc"] == [0, 0] and copies() == [*range(2, 25)]
+    assert ctl.run(*words_of(mount), "--keep", 2, "--base", "/dev/null", stdin="stale").returncode == 76
+    assert ctl.run(*words_of(mount), "--keep", 2, stdin="x" * 1100000).returncode == 69 and copies() == [*range(2, 25)]
+    assert ctl.run(*words_of(mount), "--keep", 2, stdin="c").returncode == 0 and copies() == [23, 24]
+    assert zk.get("/history/log")[0].startswith(b"zkfsctl 1\nfile ../conf\nkeep 2\n\n")
+
+
+def test_author_replaces_the_user_and_stays_one_field(ctl, mount, zk):
+    assert ctl.run(*words_of(mount), "--author", "Zoë B\n2", stdin="new").returncode == 0
+    assert [entry[2:] for entry in entries_of(zk)] == [[rf"Zoë\x20B\x0a2@{os.uname().nodename}", "stored"]]
 
 
 def test_documented_log_is_continued(ctl, mount, zk):
@@ -88,6 +110,14 @@ def test_bad_input_changes_nothing(bench, ctl, mount, new_mount, zk):
         ("- mnt/fixed --history mnt/new", 69, "fixed: Permission denied"),
         ("- mnt/conf --group mnt/g", 1, "no follower"),
         ("- mnt/conf --base missing --history mnt/new", 76, "does not exist"),
+        ("- mnt/conf --keep 5", 2, "need --history"),
+        ("- mnt/conf --author ann", 2, "need --history"),
+        ("- mnt/conf --history mnt/history --keep 1", 2, "from 2 to 1000"),
+        ("- mnt/conf --history mnt/history --keep 1001", 2, "from 2 to 1000"),
+        (f"- mnt/conf --history mnt/history --author {'a' * 129}", 2, "longer than 128"),
+        ("- mnt/new --mode 888", 2, "octal mode"),
+        ("- mnt/conf --mode 644", 69, "does not store modes"),
+        ("- mnt/new/conf --history mnt/new/history --mode 644", 69, "does not store modes"),
         ("- mnt/new --base huge", 76, "differs from the base"),
     ):
         done = ctl.run("publish", *words.split(), stdin="new")
@@ -156,6 +186,53 @@ def test_deleted_directory_with_the_defaults_returns(ctl, new_mount, zk, options
         assert ctl.run("publish", "-", mount / "app/conf", "--history", mount / "history", stdin=value).returncode == 0
         assert zk.get("/app/conf")[0] == value.encode()
         zk.delete("/app", recursive=True)
+
+
+def test_mode_precedes_the_bytes_of_a_new_file_and_its_copy(tap, ctl, new_mount, zk):
+    mount, seen = new_mount(hosts=tap.hosts, options=["posix"]), []
+    tap.on_request = lambda asked: seen.extend(zk.get_acls(path) for path in ("/conf", "/history/1") if zk.exists(path))
+    assert ctl.run(*words_of(mount), "--mode", 640, stdin="secret").returncode == 0
+    tap.on_request = lambda asked: None
+    assert {tuple(acl) == tuple(zk.get_acls("/conf")[0]) for acl, stat in seen if stat.dataLength} == {True}
+    assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/1")] == [0o640] * 2
+    done = ctl.run(*words_of(mount), "--mode", 600, stdin="second")
+    assert done.returncode == 0 and "keeps its mode 640" in done.stderr and (mount / "conf").stat().st_mode & 0o777 == 0o640
+    (mount / "conf").unlink()
+    assert ctl.run(*words_of(mount), "--mode", 600, stdin="third").returncode == 0
+    assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/3")] == [0o600] * 2
+
+
+@pytest.mark.parametrize("option", ["umask=077", "strict"])
+def test_mode_is_refused_by_a_mount_that_only_shows_it(ctl, new_mount, zk, option):
+    done = ctl.run(*words_of(new_mount(options=[option])), "--mode", 600, stdin="secret")
+    assert done.returncode == 69 and "does not store modes" in done.stderr and tree_of(zk) == {}
+
+
+def test_ordinary_user_publishes_a_read_only_file_with_a_history(bench, new_mount):
+    mount = new_mount(options=["posix", "allow_other", "umask=000"])
+    bench.folder.parent.chmod(0o755)
+    program = shutil.copy(ZKFSCTL, bench.path("program"))
+    bench.run(["setpriv", "--reuid=1234", "--regid=99", "--clear-groups", program, *words_of(mount), "--mode", "400"], stdin="secret")
+    assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/1", "history/log")] == [0o400, 0o400, 0o600]
+
+
+def test_terminal_is_warned_of_a_new_file_that_is_more_readable_than_its_source(bench, ctl, new_mount):
+    new_mount(options=["posix"])
+    for name, mode in ("key", 0o600), ("public", 0o644):
+        bench.path(name).write_text(name)
+        bench.path(name).chmod(mode)
+    for script, warns in (
+        ("$0 publish key mnt/a", True),
+        ("$0 publish - mnt/b <key", True),
+        ("echo more >>key; $0 publish key mnt/a", False),
+        ("$0 publish key mnt/c --mode 644", False),
+        ("umask 077; $0 publish key mnt/d", False),
+        ("cat key | $0 publish - mnt/e", False),
+        ("$0 publish public mnt/f", False),
+    ):
+        terminal = Terminal(bench, ["sh", "-c", f"umask 022; {script}", ZKFSCTL])
+        assert terminal.end() == 0 and ("has mode 644, although its source has mode 600" in terminal.shown) == warns, script
+    assert ctl.run("publish", "key", "mnt/g").stderr == ""
 
 
 def test_open_file_returns_with_the_acl_of_the_mount(ctl, mount, new_mount, zk):

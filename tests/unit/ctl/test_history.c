@@ -60,10 +60,43 @@ static void test_unknown_keys_stay_and_padding_goes(void **state)
     struct history_log log;
     int line;
     (void)state;
-    assert_int_equal(parse(&log, "zkfsctl 1\nkeep 5\nfile a b\n\n7 " TIME " - found\n\n\n", &line),
+    assert_int_equal(parse(&log, "zkfsctl 1\nlater 5\nfile a b\n\n7 " TIME " - found\n\n\n", &line),
                      HISTORY_INTACT);
     assert_string_equal(log.file, "a b");
-    assert_text_and_fini(&log, "zkfsctl 1\nkeep 5\nfile a b\n\n7 " TIME " - found\n");
+    assert_text_and_fini(&log, "zkfsctl 1\nlater 5\nfile a b\n\n7 " TIME " - found\n");
+}
+
+static void test_keep_is_replaced_in_the_header_and_limits_the_copies(void **state)
+{
+    struct history_log log;
+    int line;
+    (void)state;
+    assert_int_equal(parse(&log, "zkfsctl 1\nkeep 5\nfile a\nlater 1\n\n", &line), HISTORY_INTACT);
+    assert_int_equal(history_log_get_keep(&log), 5);
+    history_log_set_keep(&log, 30);
+    assert_text_and_fini(&log, "zkfsctl 1\nfile a\nlater 1\nkeep 30\n\n");
+    history_log_init(&log, "a");
+    for (int number = 1; number <= 1100; number++) {
+        history_log_append(&log, TIME, "a", HISTORY_STORED, "");
+    }
+    static const int limits[] = { HISTORY_KEEP_MIN, 30, HISTORY_KEEP_MAX };
+    for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+        history_log_set_keep(&log, (size_t)limits[i]);
+        assert_true(history_log_is_expired(&log, 1100 - limits[i]));
+        assert_false(history_log_is_expired(&log, 1101 - limits[i]));
+    }
+    history_log_fini(&log);
+}
+
+static void test_wider_read_permission_is_recognised(void **state)
+{
+    (void)state;
+    assert_true(protection_is_more_readable(0644, 0600));
+    assert_true(protection_is_more_readable(0640, 0600));
+    assert_true(protection_is_more_readable(0644, 0640));
+    assert_false(protection_is_more_readable(0644, 0604));
+    assert_false(protection_is_more_readable(0660, 0440));
+    assert_false(protection_is_more_readable(0600, 0400));
 }
 
 static void test_damage_is_reported_with_its_line(void **state)
@@ -73,6 +106,10 @@ static void test_damage_is_reported_with_its_line(void **state)
         int line;
     } cases[] = {
         { "hello\n", 1 },
+        { "zkfsctl 1\nfile a\nkeep 1\n\n", 3 },
+        { "zkfsctl 1\nfile a\nkeep 1001\n\n", 3 },
+        { "zkfsctl 1\nfile a\nkeep all\n\n", 3 },
+        { "zkfsctl 1\nkeep 5\nkeep 5\nfile a\n\n", 3 },
         { "zkfsctl 1\nstate failed\n\n", 3 },
         { "zkfsctl 1\nfile a\n", 3 },
         { "zkfsctl 1\nfile a\nfile b\n\n", 3 },
@@ -186,6 +223,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_log_has_a_stable_format),
         cmocka_unit_test(test_unknown_keys_stay_and_padding_goes),
+        cmocka_unit_test(test_keep_is_replaced_in_the_header_and_limits_the_copies),
+        cmocka_unit_test(test_wider_read_permission_is_recognised),
         cmocka_unit_test(test_damage_is_reported_with_its_line),
         cmocka_unit_test(test_full_log_fits_in_a_znode_and_unstored_values_displace_no_copy),
         cmocka_unit_test(test_file_is_named_relative_to_the_history),
