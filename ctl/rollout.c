@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -18,6 +19,8 @@ struct tally {
     struct rollout_counts counts;
     bool is_replaced;
     struct buf lines; /* for each host a byte with its state, its text, and a NUL */
+    int strays;       /* how many undecided hosts follow another source */
+    struct report first_stray;
 };
 
 static bool is_undecided(enum report_state state)
@@ -44,7 +47,8 @@ static void add_host(struct tally *t, const char *host, enum report_state state,
     buf_append(&t->lines, "\n", sizeof("\n"));
 }
 
-static void count_hosts(struct tally *t, const struct content *hosts, const char *version)
+static void count_hosts(struct tally *t, const struct content *hosts, const char *version,
+                        const char *source)
 {
     for (size_t i = 1; i < hosts->count; i++) {
         const struct content_entry *e = &hosts->entries[i];
@@ -52,6 +56,9 @@ static void count_hosts(struct tally *t, const struct content *hosts, const char
         report_parse(&report, buf_head(&e->bytes), buf_readable(&e->bytes));
         enum report_state state = report_state_for(&report, version);
         add_host(t, e->path + 1, state, state == report.state ? report.message : "");
+        if (report_follows_other_source(&report, version, source) && t->strays++ == 0) {
+            t->first_stray = report;
+        }
     }
     const char *paths = (const char *)hosts->skipped.data;
     for (size_t at = 0; at < hosts->skipped.len; at += strlen(paths + at) + 1) {
@@ -130,7 +137,9 @@ static const char *count(const struct rollout *r, struct tally *t, int *err)
         *err = content_read_watched(&hosts, g->hosts, m);
     }
     if (!*err) {
-        count_hosts(t, &hosts, version);
+        char name[REPORT_SOURCE_BYTES];
+        group_name_source(g, o->path, name);
+        count_hosts(t, &hosts, version, name);
         *err = content_read_watched(&turns, g->turns, m);
     }
     if (!*err) {
@@ -175,6 +184,21 @@ static void print_hosts(const struct rollout *r, const struct tally *t, bool is_
     buf_fini(&text);
 }
 
+/* Explains a wait that would otherwise last until the timeout without a word. */
+static void warn_of_strays(const struct rollout *r, const struct tally *t,
+                           struct progress *progress)
+{
+    char *path = group_locate_source(r->group, t->first_stray.source);
+    progress_end(progress);
+    say("the host %s follows %s, not %s, so it will not apply this value; check the path and "
+        "--group",
+        t->first_stray.host, path, r->o->path);
+    if (t->strays > 1) {
+        say("%d of the group's %d hosts follow another path", t->strays, t->counts.hosts);
+    }
+    free(path);
+}
+
 static void show_progress(const struct rollout *r, struct progress *progress)
 {
     const struct rollout_counts *c = &r->counts;
@@ -199,11 +223,16 @@ enum rollout_end rollout_await(struct rollout *r, int64_t deadline_ms)
     struct progress progress;
     const char *unreadable = NULL;
     int err = 0;
+    bool has_warned = false;
     progress_begin(&progress);
     for (bool is_stale = true;;) {
         if (is_stale) {
             unreadable = count(r, &t, &err);
             r->counts = t.counts;
+        }
+        if (t.strays > 0 && !has_warned) {
+            warn_of_strays(r, &t, &progress);
+            has_warned = true;
         }
         bool is_end = t.is_replaced || signals_stop() || clock_boot_ms() >= deadline_ms;
         if (unreadable) {

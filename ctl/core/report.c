@@ -56,6 +56,9 @@ void report_format(const struct report *r, struct buf *out)
         buf_printf(out, "version %s\n", r->version);
     }
     buf_printf(out, "host %s\n", r->host);
+    if (r->source[0]) {
+        buf_printf(out, "source %s\n", r->source);
+    }
     if (r->attempts > 0) {
         buf_printf(out, "attempts %d\n", r->attempts);
     }
@@ -73,6 +76,8 @@ static void parse_field(struct report *r, const char *key, const char *value)
         copy_escaped(r->version, sizeof(r->version), value, strlen(value));
     } else if (strcmp(key, "host") == 0) {
         copy_escaped(r->host, sizeof(r->host), value, strlen(value));
+    } else if (strcmp(key, "source") == 0) {
+        copy_escaped(r->source, sizeof(r->source), value, strlen(value));
     } else if (strcmp(key, "process") == 0) {
         copy_escaped(r->process, sizeof(r->process), value, strlen(value));
     } else if (strcmp(key, "attempts") == 0) {
@@ -174,4 +179,10 @@ enum report_state report_state_for(const struct report *host, const char *versio
         return host->state;
     }
     return REPORT_PENDING;
+}
+
+bool report_follows_other_source(const struct report *host, const char *version, const char *source)
+{
+    return strcmp(host->version, version) != 0 && source[0] && host->source[0] &&
+           strcmp(host->source, source) != 0;
 }

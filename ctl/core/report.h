@@ -21,7 +21,12 @@
 #include "common/buf.h"
 #include "ctl/core/words.h"
 
-enum { REPORT_VERSION_BYTES = 48, REPORT_PROCESS_BYTES = 80, REPORT_MESSAGE_BYTES = 2048 };
+enum {
+    REPORT_VERSION_BYTES = 48,
+    REPORT_PROCESS_BYTES = 80,
+    REPORT_SOURCE_BYTES = 512,
+    REPORT_MESSAGE_BYTES = 2048,
+};
 
 enum report_state {
     REPORT_NONE,    /* the file is empty */
@@ -38,6 +43,7 @@ struct report {
     enum report_state state;
     char version[REPORT_VERSION_BYTES]; /* what the report is about */
     char host[WORDS_NAME_BYTES + 1];
+    char source[REPORT_SOURCE_BYTES]; /* what a follower follows (group_name_source); "": unknown */
     int attempts;
     char process[REPORT_PROCESS_BYTES]; /* of a consumer on that host; see queue.c */
     char message[REPORT_MESSAGE_BYTES]; /* safe for a terminal */
@@ -74,5 +80,9 @@ bool report_runs_on_all_others(const struct report *hosts, size_t count,
 
 /* What a host's report says about the version: REPORT_PENDING if it is about another one. */
 enum report_state report_state_for(const struct report *host, const char *version);
+
+/* Returns whether a host has not reported on the version, and is known to follow another source. */
+bool report_follows_other_source(const struct report *host, const char *version,
+                                 const char *source);
 
 #endif

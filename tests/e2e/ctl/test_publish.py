@@ -328,3 +328,24 @@ def test_timeout_restores_nothing(ctl, mount, zk):
     assert done.returncode == 75 and zk.get("/conf")[0] == b"new" and states_of(zk) == ["found", "rolling"]
     start_followers(ctl, mount, "a")
     assert ctl.run(*words_of(mount, group=True), stdin="new").returncode == 0 and states_of(zk) == ["found", "applied"]
+
+
+@pytest.mark.parametrize("followed", ["conf", "missing/conf"])
+def test_publisher_says_that_a_host_follows_another_path(bench, ctl, mount, followed):
+    mount.write("conf", b"old")
+    bench.path("new").write_text("new")
+    ctl.start("follow", mount / followed, "--to", "a", "--name", "a", "--group", mount / "rollout")
+    publisher = ctl.start("publish", "new", mount / "canary/conf", "--group", mount / "rollout", "--hosts", 1, "--timeout", "1h")
+    await_log(publisher, f"the host a follows {mount / followed}, not {mount / 'canary/conf'}")
+    assert publisher.terminate() == 128 + signal.SIGTERM and publisher.log().count("the host a follows") == 1
+
+
+def test_chroot_or_link_is_no_other_path(ctl, server, new_mount, zk):
+    zk.create("/app/conf", b"old", makepath=True)
+    whole, chroot = new_mount(options=["posix"]), new_mount("chroot", hosts=f"{server.hosts}/app", options=["posix"])
+    (chroot / "link").symlink_to("conf")
+    ctl.start("follow", chroot / "link", "--to", "a", "--name", "a", "--group", chroot / "rollout")
+    for value in "one", "two":
+        done = ctl.run("publish", "-", whole / "app/conf", "--group", whole / "app/rollout", "--hosts", 1, stdin=value)
+        assert done.stdout == "a applied\n" and "follows" not in done.stderr
+    assert b"\nsource ../conf\n" in zk.get("/app/rollout/hosts/a")[0]

@@ -113,7 +113,8 @@ static struct report parse(const char *text)
 
 static void test_report_has_a_stable_format(void **state)
 {
-    static const char text[] = "zkfsctl 1\nstate failed\nversion v\nhost h\nattempts 2\n\na\nb\n";
+    static const char text[] =
+        "zkfsctl 1\nstate failed\nversion v\nhost h\nsource ../a b\nattempts 2\n\na\nb\n";
     struct buf out = BUF_EMPTY;
     struct report r = parse(text);
     (void)state;
@@ -127,6 +128,18 @@ static void test_report_has_a_stable_format(void **state)
     assert_int_equal(parse("zkfsctl 2\nstate applied\n").state, REPORT_UNKNOWN);
     assert_int_equal(parse("zkfsctl 1\nstate new\n").state, REPORT_UNKNOWN);
     assert_true(words_hash(WORDS_HASH_START, "a", 1) == UINT64_C(0xaf63dc4c8601ec8c));
+}
+
+static void test_only_an_undecided_host_with_a_known_source_follows_another(void **state)
+{
+    struct report host = parse("zkfsctl 1\nstate applied\nversion v\nhost h\nsource ../a\n");
+    struct report older = parse("zkfsctl 1\nstate applied\nversion v\nhost h\n");
+    (void)state;
+    assert_true(report_follows_other_source(&host, "w", "../b"));
+    assert_false(report_follows_other_source(&host, "w", "../a"));
+    assert_false(report_follows_other_source(&host, "v", "../b"));
+    assert_false(report_follows_other_source(&host, "w", ""));
+    assert_false(report_follows_other_source(&older, "w", "../b"));
 }
 
 static void test_long_message_is_cut_between_characters(void **state)
@@ -227,6 +240,7 @@ int main(void)
         cmocka_unit_test(test_loss_or_stop_cuts_the_linger_time),
         cmocka_unit_test(test_script_is_terminated_killed_and_given_up),
         cmocka_unit_test(test_report_has_a_stable_format),
+        cmocka_unit_test(test_only_an_undecided_host_with_a_known_source_follows_another),
         cmocka_unit_test(test_long_message_is_cut_between_characters),
         cmocka_unit_test(test_failed_abandoned_or_unknown_turn_holds_the_version),
         cmocka_unit_test(test_host_settles_unless_a_turn_shows_its_reload_or_failure),
