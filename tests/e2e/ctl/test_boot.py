@@ -281,3 +281,72 @@ def test_reload_unit_starts_a_service_that_exits_at_its_reload(fleet):
     host.boot()
     host.run("systemctl start web; zkfs-reload-unit web; systemctl is-active web")
     host.shut_down()
+
+
+DAEMON = "[Service]\nExecStartPre=test ! -e /broken-%N\nExecStart=sleep infinity\n[Unit]\n"
+ONESHOT = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=%s\n[Unit]\n"
+
+
+def boot_one(fleet, units):
+    fleet.install(units)
+    fleet.hosts[0].boot()
+    return fleet.hosts[0]
+
+
+def pid_of(host, unit):
+    return int(host.run(f"systemctl show --value -p MainPID {unit}").stdout)
+
+
+def test_reload_unit_leaves_parts_alone_and_warns_if_the_unit_has_no_process(fleet):
+    units = {"web": DAEMON, "forks": ONESHOT % "sh -c 'sleep infinity &'", "firewall": ONESHOT % "touch /rules"}
+    units["reloads"] = units["firewall"] + "[Service]\nExecReload=touch /rules\n"
+    parts = {f"{name}-part": DAEMON + f"PartOf={name}.service\n" for name in units}
+    host = boot_one(fleet, {f"{name}.service": text for name, text in {**units, **parts}.items()})
+    for name, warns in ("web", False), ("forks", False), ("firewall", True), ("reloads", True):
+        assert host.run(f"systemctl start {name}; zkfs-reload-unit {name}").stderr == ""
+        host.run(f"systemctl start {name}-part")
+        before = pid_of(host, f"{name}-part")
+        said = host.run(f"zkfs-reload-unit {name}").stderr
+        assert pid_of(host, f"{name}-part") == before != 0
+        assert said.endswith(f"name it instead: {name}-part.service\n") if warns else said == ""
+    host.run(f"mkdir {UNITS}/firewall.service.wants; ln -s ../firewall-part.service {UNITS}/firewall.service.wants; systemctl daemon-reload")
+    assert "firewall-part.service" in host.run("systemctl stop firewall; zkfs-reload-unit firewall").stderr
+    host.shut_down()
+
+
+def test_reload_unit_starts_no_unit_beside_a_conflicting_one(fleet):
+    standby = DAEMON + "Conflicts=a.service\nConditionPathExists=/primary\n"
+    host = boot_one(fleet, {"a.service": DAEMON, "b.service": DAEMON + "Conflicts=a.service\n", "standby.service": standby})
+    for running, asked in "ab", "ba":
+        done = host.run(f"systemctl start {running}; zkfs-reload-unit {asked}", check=False)
+        assert done.returncode == 1 and f"conflicts with {running}.service" in done.stderr
+        assert pid_of(host, running) and not pid_of(host, asked)
+    assert "conditions is not met" in host.run("systemctl start a; zkfs-reload-unit standby").stderr and pid_of(host, "a")
+    assert host.run("touch /primary; zkfs-reload-unit standby", check=False).returncode == 1
+    assert "conditions is not met" in host.run("systemctl start standby; rm /primary; zkfs-reload-unit standby").stderr
+    host.shut_down()
+
+
+@pytest.mark.parametrize("handler", ["page.service", "sorry.target"])
+def test_reload_unit_stops_the_stand_in_of_a_failed_unit(fleet, handler):
+    units = {"web.service": DAEMON + f"OnFailure={handler}\n", "page.service": DAEMON + "Conflicts=web.service\n"}
+    host = boot_one(fleet, {**units, "sorry.target": "[Unit]\nWants=page.service\n"})
+    assert host.run("systemctl start web; touch /broken-web; zkfs-reload-unit web", check=False).returncode == 1
+    await_success(host, "systemctl is-active page")
+    host.run("rm /broken-web; zkfs-reload-unit web")
+    assert pid_of(host, "web") and not pid_of(host, "page")
+    host.shut_down()
+
+
+def test_reload_unit_takes_a_refreshing_unit_for_running(fleet):
+    """Debian 12's systemd lacks that state, so a wrapper of systemctl shows it in place of "active"."""
+    web = DAEMON + "Requisite=key.service\n[Service]\nExecReload=touch /reloaded\n"
+    for host in fleet.hosts:
+        host.write("/newer/systemctl", '#!/bin/bash\nset -o pipefail\n/usr/bin/systemctl "$@" | sed "s/^active$/refreshing/"\n')
+        host.path("/newer/systemctl").chmod(0o755)
+    host = boot_one(fleet, {"key.service": DAEMON, "web.service": web})
+    host.run("systemctl start key; PATH=/newer:$PATH zkfs-reload-unit web")
+    before = pid_of(host, "web")
+    host.run("PATH=/newer:$PATH zkfs-reload-unit web; test -e /reloaded")
+    assert pid_of(host, "web") == before
+    host.shut_down()
