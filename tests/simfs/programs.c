@@ -28,6 +28,7 @@
 #include "tests/simfs/services.h"
 #include "tests/simfs/takeovers.h"
 #include "tests/simfs/timeline.h"
+#include "tests/simfs/updates.h"
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
 
@@ -123,6 +124,15 @@ static void producer(int arg)
     while (goes_on()) {
         queue_add();
         fiber_pause(chance_below(300000));
+    }
+}
+
+static void updater(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        updates_apply();
+        fiber_pause(chance_below(pace->life_us / 4));
     }
 }
 
@@ -470,6 +480,9 @@ static void start_programs(struct machine *m)
         start(m, "a producer", producer, 0);
     }
     if (chance_one_in(2)) {
+        start(m, "an updater", updater, 0);
+    }
+    if (chance_one_in(2)) {
         start(m, "a service", service, 0);
     }
     if (chance_one_in(2)) {
@@ -503,6 +516,7 @@ void programs_run(void)
     files_begin();
     locks_begin();
     queue_begin();
+    updates_begin();
     services_begin();
     diaries_begin();
     reloads_begin();
@@ -534,6 +548,7 @@ void programs_run(void)
     files_check_refused();
     log_check();
     queue_check();
+    updates_check();
     services_check();
     saves_check();
     for (int i = 0; i < count; i++) {

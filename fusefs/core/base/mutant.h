@@ -39,6 +39,7 @@ enum mount_mutant {
     MUTANT_TURN,    /* a lock is granted out of turn */
     MUTANT_TWICE,   /* a new file is told as changed, too */
     MUTANT_UNWATCH, /* watches that nobody needs stay at the server */
+    MUTANT_UPDATE,  /* a list whose outcome is unknown can be sent again */
     MUTANT_VERSION, /* a value is replaced whatever it is by now */
     MUTANT_WATCH,   /* a file is not read again when its watch has fired */
     MUTANT_COUNT,

@@ -8,6 +8,7 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control_service.h"
+#include "fusefs/core/control/control_update.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/notify/notify.h"
@@ -32,6 +33,7 @@ static const struct {
     { "service", INODE_CONTROL_SERVICE, false },
     { "stat", INODE_CONTROL_STAT, false },
     { "ttl", INODE_CONTROL_TTL, false },
+    { CONTROL_UPDATE_NAME, INODE_CONTROL_UPDATE, false },
     { "session", INODE_CONTROL_SESSION, true },
     { "stats", INODE_CONTROL_STATS, true },
 };

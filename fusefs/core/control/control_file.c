@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <fuse_lowlevel.h>
 
@@ -12,9 +13,11 @@
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "fusefs/core/actions.h"
+#include "fusefs/core/base/update_list.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/control_made.h"
+#include "fusefs/core/control/control_update.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/events.h"
 #include "fusefs/core/file/commit_acl.h"
@@ -45,7 +48,10 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
     h->value = value;
     h->is_text = true;
     h->ops = ops;
-    if (h->is_writable && !is_lock && (fi.flags & O_TRUNC)) {
+    h->opener.uid = r->uid;
+    h->opener.gid = r->gid;
+    bool starts_empty = (fi.flags & O_TRUNC) || inode->kind == INODE_CONTROL_UPDATE;
+    if (h->is_writable && !is_lock && starts_empty) {
         (void)handle_truncate(h, 0);
     }
     poll_mark_seen(h);
@@ -201,6 +207,8 @@ const struct handle_ops *control_file_ops(enum inode_kind kind)
         return &acl_ops;
     case INODE_CONTROL_LOCK:
         return &lock_ops;
+    case INODE_CONTROL_UPDATE:
+        return &control_update_ops;
     case INODE_CONTROL_STAT:
     case INODE_CONTROL_SESSION:
     case INODE_CONTROL_STATS:
@@ -268,7 +276,8 @@ static int open_gate(const struct core *core, const struct inode *inode,
     if (!open_is_for_writing(fi) || inode->kind == INODE_CONTROL_LOCK) {
         return 0;
     }
-    return inode->kind == INODE_CONTROL_ACL ? precheck_open_write(core) : EACCES;
+    bool is_writable = inode->kind == INODE_CONTROL_ACL || inode->kind == INODE_CONTROL_UPDATE;
+    return is_writable ? precheck_open_write(core) : EACCES;
 }
 
 void control_open(struct request *r, const struct op *op, struct inode *inode)
@@ -284,6 +293,9 @@ void control_open(struct request *r, const struct op *op, struct inode *inode)
         reply_err(r, err);
     } else if (inode->kind == INODE_CONTROL_ACL || has_old_stat) {
         open_asking(r, op, inode);
+    } else if (inode->kind == INODE_CONTROL_UPDATE) {
+        reply_text(r, inode, &control_update_ops, UPDATE_LIST_HEADER, strlen(UPDATE_LIST_HEADER),
+                   op->file);
     } else {
         reply_text(r, inode, inode->kind == INODE_CONTROL_LOCK ? &lock_ops : &text_ops, NULL, 0,
                    op->file);

@@ -39,6 +39,7 @@ static mode_t control_mode(enum inode_kind kind, mode_t umask_bits)
     case INODE_CONTROL_ACL:
     case INODE_CONTROL_MADE:
     case INODE_CONTROL_LOCK:
+    case INODE_CONTROL_UPDATE:
         return S_IFREG | (0666 & ~umask_bits);
     default:
         return S_IFREG | (0444 & ~umask_bits);

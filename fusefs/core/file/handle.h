@@ -47,12 +47,13 @@ struct op;
 struct request;
 struct value;
 
-/* A control file's overrides of the default operations; each may be NULL. read, write and flush must reply to the request or
+/* A control file's overrides of the default operations; each may be NULL. read, write, flush and fsync must reply to the request or
  * keep it. */
 struct handle_ops {
     void (*read)(struct request *r, struct handle *h, const struct op *op);
     void (*write)(struct request *r, struct handle *h, const struct op *op);
-    void (*flush)(struct request *r, struct handle *h); /* fsync too */
+    void (*flush)(struct request *r, struct handle *h); /* also fsync, if that is NULL */
+    void (*fsync)(struct request *r, struct handle *h);
     void (*release)(struct handle *h);                  /* before handle_release */
     void (*abandon)(struct handle *h); /* replaces release if the kernel never got the handle */
     bool (*is_expired)(const struct handle *h); /* the session that owned its znode has ended */

@@ -114,17 +114,21 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
     return m;
 }
 
+bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wanted)
+{
+    unsigned granted = uid == m.uid   ? m.mode >> 6
+                       : gid == m.gid ? m.mode >> 3
+                                      : m.mode >> 3 & m.mode;
+    return uid == 0 || (granted & wanted) == wanted;
+}
+
 /* Whether the mode lets the caller open the file, whatever its supplementary groups. */
 static bool surely_allows(const struct request *r, const struct inode *inode, int flags)
 {
-    const struct metadata m = posix_shown(r->core, inode);
     int access = flags & O_ACCMODE;
     bool writes = access != O_RDONLY || (flags & O_TRUNC);
     unsigned wanted = (access != O_WRONLY ? S_IROTH : 0) | (writes ? S_IWOTH : 0);
-    unsigned granted = r->uid == m.uid   ? m.mode >> 6
-                       : r->gid == m.gid ? m.mode >> 3
-                                         : m.mode >> 3 & m.mode;
-    return r->uid == 0 || (granted & wanted) == wanted;
+    return posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
 /* The kernel discards the attributes of a request that overlaps an invalidation, and then checks against the mode it had. So only

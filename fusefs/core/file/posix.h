@@ -33,6 +33,10 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
 /* Warns once if other users can read a file because the mount ignores this mode. */
 void posix_note_ignored(struct core *core, const char *path, const char *name, unsigned mode);
 
+/* Whether the mode grants this user the wanted S_IRWXO bits, whatever the user's supplementary
+ * groups are. */
+bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wanted);
+
 /* Whether the kernel may have allowed this open by an outdated mode. It must then fail with ESTALE, and the kernel repeats it.
  * count is the inode's notify_count. */
 bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count);

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/core/takeover/format.h"
 
+#include <string.h>
+
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/control/control_create.h"
+#include "fusefs/core/control/control_update.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/lock/lock.h"
@@ -41,18 +44,25 @@ static const enum inode_kind kinds[] = {
 
 enum { KIND_COUNT = sizeof(kinds) / sizeof(kinds[0]) };
 
-_Static_assert(KIND_COUNT == INODE_CONTROL_STATS + 1, "each inode kind has a number in the state");
+_Static_assert(KIND_COUNT == (int)INODE_CONTROL_UPDATE,
+               "each other kind has a number in the state");
 _Static_assert(LOCK_SHARED == 0 && LOCK_FORM_COUNT == 3, "as the state has them");
 
-static void format_kind(struct record *r, enum inode_kind *kind)
+/* A daemon up to 0.5.0 refuses a state with an unknown kind. So D/.zk/update is saved with the kind
+ * of D/.zk/acl, which rejects any list, and is recognised again by its name. */
+static void format_kind(struct record *r, enum inode_kind *kind, const char *name)
 {
+    enum inode_kind saved = *kind == INODE_CONTROL_UPDATE ? INODE_CONTROL_ACL : *kind;
     size_t index = 0;
-    while (r->log && index < KIND_COUNT && kinds[index] != *kind) {
+    while (r->log && index < KIND_COUNT && kinds[index] != saved) {
         index++;
     }
     FIELD(index);
     r->is_damaged = r->is_damaged || index >= KIND_COUNT;
     *kind = kinds[index < KIND_COUNT ? index : 0];
+    if (*kind == INODE_CONTROL_ACL && name && strcmp(name, CONTROL_UPDATE_NAME) == 0) {
+        *kind = INODE_CONTROL_UPDATE;
+    }
 }
 
 void format_mount(struct record *r, struct saved_mount *m)
@@ -93,7 +103,7 @@ void format_node_head(struct record *r, struct node_head *head)
     head->name = record_text(r, head->name);
     FIELD(head->is_listed);
     FIELD(head->has_names);
-    format_kind(r, &head->kind);
+    format_kind(r, &head->kind, head->name);
     FIELD(head->is_dead);
     format_stat(r, &head->stat);
     FIELD(head->is_refused);
@@ -357,6 +367,9 @@ void format_file(struct record *r, struct handle *h)
     format_doubt(r, &h->draft.doubt);
     FIELD(h->reader.last_lock);
     FIELD(h->opener.failed_writer);
+    /* One is added, so that a state without these fields names no user instead of root. */
+    h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
+    h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

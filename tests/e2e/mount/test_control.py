@@ -343,7 +343,7 @@ def test_what_it_contains(mount, zk):
     mount.shows("d")
     everywhere = {
         *("acl", "container", "data", "ephemeral", "ephemeral-sequential", "sequential", "stat"),
-        *("lock", "service", "ttl"),
+        *("lock", "service", "ttl", "update"),
     }
     assert set(os.listdir(mount / "d/.zk")) == everywhere
     assert set(os.listdir(mount / ".zk")) == everywhere | {"session", "stats"}

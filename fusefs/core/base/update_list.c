@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/base/update_list.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/base/acl_text.h"
+#include "common/buf.h"
+#include "common/proto/acl_reader.h"
+#include "common/try_alloc.h"
+#include "fusefs/core/base/name.h"
+
+/* A range of the text. Taking a word or a line from it advances `at`. */
+struct span {
+    const char *at;
+    const char *end;
+};
+
+struct parser {
+    struct span rest; /* the text after the current line */
+    struct span line; /* the unread part of the current line, without its newline */
+    int line_number;
+    struct update_fault fault; /* the first one; later faults are ignored */
+    struct update_list *list;
+    size_t capacity;         /* of list->items */
+    struct update_item next; /* collects the `owner` line, and then the fields of the item */
+    struct buf acl;          /* the entries of the next item's `acl` lines */
+};
+
+static size_t span_len(struct span s)
+{
+    return (size_t)(s.end - s.at);
+}
+
+static bool span_is(struct span s, const char *word)
+{
+    return span_len(s) == strlen(word) && memcmp(s.at, word, span_len(s)) == 0;
+}
+
+static void fail_with(struct parser *p, int err, const char *reason)
+{
+    if (!p->fault.err) {
+        p->fault = (struct update_fault){ err, p->line_number, reason };
+    }
+}
+
+static void fail(struct parser *p, const char *reason)
+{
+    fail_with(p, EINVAL, reason);
+}
+
+static void fail_without_memory(struct parser *p)
+{
+    fail_with(p, ENOMEM, "the daemon has no memory for the list");
+}
+
+/* ---- lines and fields ------------------------------------------------------------------------ */
+
+static bool take_line(struct parser *p)
+{
+    const char *newline = memchr(p->rest.at, '\n', span_len(p->rest));
+    p->line_number++;
+    if (!newline) {
+        fail(p, "the list is incomplete; its last line must be `end COUNT`, with a newline");
+        return false;
+    }
+    p->line = (struct span){ p->rest.at, newline };
+    p->rest.at = newline + 1;
+    return true;
+}
+
+/* Takes the line up to the next space, and skips that space. */
+static struct span take_word(struct parser *p)
+{
+    const char *space = memchr(p->line.at, ' ', span_len(p->line));
+    const struct span word = { p->line.at, space ? space : p->line.end };
+    p->line.at = space ? space + 1 : p->line.end;
+    return word;
+}
+
+/* Returns the value of the digits, or -1 if there are none, one is invalid, or it exceeds max. */
+static int64_t parse_number(struct span s, int base, int64_t max)
+{
+    static const char digits[] = "0123456789abcdef";
+    int64_t value = span_len(s) > 0 ? 0 : -1;
+    for (; s.at < s.end; s.at++) {
+        const char *digit = memchr(digits, *s.at, (size_t)base);
+        if (!digit || value > (max - (digit - digits)) / base) {
+            return -1;
+        }
+        value = value * base + (digit - digits);
+    }
+    return value;
+}
+
+/* Returns the number in the word. Records the reason as the fault, and returns 0, if it is none. */
+static int64_t number_of(struct parser *p, struct span word, int base, int64_t max,
+                         const char *reason)
+{
+    int64_t value = parse_number(word, base, max);
+    if (value < 0) {
+        fail(p, reason);
+        return 0;
+    }
+    return value;
+}
+
+static int64_t take_mzxid(struct parser *p)
+{
+    struct span word = take_word(p);
+    if (span_is(word, "any")) {
+        return UPDATE_ANY_MZXID;
+    }
+    bool has_prefix = span_len(word) >= 2 && memcmp(word.at, "0x", 2) == 0;
+    word.at = has_prefix ? word.at + 2 : word.end;
+    return number_of(p, word, 16, INT64_MAX, "expected `any`, or an mzxid such as 0x2a");
+}
+
+/* Returns why the path cannot name an entry below D, or NULL if it can. */
+static const char *find_path_fault(char *path)
+{
+    const char *reason = NULL;
+    for (char *name = path; name && !reason;) {
+        char *slash = strchr(name, '/');
+        if (slash) {
+            *slash = '\0';
+        }
+        if (!*name || strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
+            reason = "expected a path below the directory, without empty names, `.` or `..`";
+        } else if (name_check(name) != 0) {
+            reason = "ZooKeeper does not allow a character of the path";
+        }
+        if (slash) {
+            *slash = '/';
+        }
+        name = slash ? slash + 1 : NULL;
+    }
+    return reason;
+}
+
+/* Takes the rest of the line as the next item's path. */
+static void take_path(struct parser *p)
+{
+    bool is_dir_itself = p->next.verb == UPDATE_CHECK && span_is(p->line, ".");
+    size_t len = is_dir_itself ? 0 : span_len(p->line);
+    p->next.path = try_strndup(p->line.at, len);
+    if (!p->next.path) {
+        fail_without_memory(p);
+    } else if (strlen(p->next.path) != len) {
+        fail(p, "the path contains a NUL byte");
+    } else if (!is_dir_itself) {
+        const char *reason = find_path_fault(p->next.path);
+        if (reason) {
+            fail(p, reason);
+        }
+    }
+}
+
+/* Takes a file's contents and the newline after them. Their lines count, so that the line numbers
+ * in the log match those of an editor. */
+static void take_contents(struct parser *p)
+{
+    size_t len = p->next.len;
+    if (len >= span_len(p->rest) || p->rest.at[len] != '\n') {
+        fail(p, "the contents do not have the stated length, or no newline follows them");
+        return;
+    }
+    p->next.bytes = p->rest.at;
+    for (size_t i = 0; i <= len; i++) {
+        p->line_number += *p->rest.at++ == '\n';
+    }
+}
+
+/* ---- the kinds of lines ---------------------------------------------------------------------- */
+
+static void parse_acl(struct parser *p)
+{
+    int line = 0;
+    const char *reason = acl_find_fault(p->line.at, span_len(p->line), &line);
+    if (reason) {
+        fail(p, reason);
+    } else if (!buf_try_reserve(&p->acl, span_len(p->line) + 1)) {
+        fail_without_memory(p);
+    } else {
+        buf_append(&p->acl, p->line.at, span_len(p->line) + 1);
+    }
+}
+
+static void parse_owner(struct parser *p)
+{
+    static const char reason[] = "expected `owner UID GID`, with two decimal numbers";
+    if (p->next.has_owner) {
+        fail(p, "the new entry has two `owner` lines");
+    }
+    p->next.has_owner = true;
+    p->next.uid = (uint32_t)number_of(p, take_word(p), 10, UINT32_MAX - 1, reason);
+    p->next.gid = (uint32_t)number_of(p, p->line, 10, UINT32_MAX - 1, reason);
+}
+
+static void refuse_attributes(struct parser *p)
+{
+    if (p->next.has_owner || p->acl.len > 0) {
+        fail(p, "only `create` or `mkdir` may follow an `acl` or `owner` line");
+    }
+}
+
+/* Moves the next item into the list. */
+static void add_item(struct parser *p)
+{
+    struct update_list *list = p->list;
+    if (list->count == p->capacity) {
+        size_t capacity = 2 * p->capacity + 16;
+        struct update_item *items = try_realloc(list->items, capacity * sizeof(*items));
+        if (!items) {
+            fail_without_memory(p);
+            return;
+        }
+        list->items = items;
+        p->capacity = capacity;
+    }
+    if (p->acl.len > 0) {
+        int err = acl_parse((const char *)buf_head(&p->acl), buf_readable(&p->acl), &p->next.acl);
+        if (err) {
+            fail_with(p, -err, "the ACL cannot be used");
+            return;
+        }
+        buf_fini(&p->acl);
+    }
+    list->items[list->count++] = p->next;
+    p->next = (struct update_item){ .path = NULL };
+}
+
+static void parse_item(struct parser *p, enum update_verb verb)
+{
+    bool has_contents = verb == UPDATE_SET || verb == UPDATE_CREATE;
+    p->next.verb = verb;
+    p->next.line = p->line_number;
+    if (verb == UPDATE_CREATE || verb == UPDATE_MKDIR) {
+        p->next.mzxid = UPDATE_ANY_MZXID;
+        p->next.mode = (unsigned)number_of(p, take_word(p), 8, 07777, "expected an octal mode");
+    } else {
+        refuse_attributes(p);
+        p->next.mzxid = take_mzxid(p);
+    }
+    if (has_contents) {
+        p->next.len = (size_t)number_of(p, take_word(p), 10, INT_MAX, "expected a decimal length");
+    }
+    take_path(p);
+    if (has_contents) {
+        take_contents(p);
+    }
+    if (!p->fault.err) {
+        add_item(p);
+    }
+}
+
+/* The count exposes a wrong length, by which contents become lines, or lines become contents. */
+static void parse_end(struct parser *p)
+{
+    refuse_attributes(p);
+    if (parse_number(p->line, 10, INT_MAX) != (int64_t)p->list->count) {
+        fail(p, "expected `end COUNT`, with the number of checks and changes in the list");
+    }
+    if (span_len(p->rest) > 0) {
+        p->line_number++;
+        fail(p, "the list continues after its `end` line");
+    }
+}
+
+static void parse_header(struct parser *p)
+{
+    if (!span_is(take_word(p), "zkfs-update") || parse_number(p->line, 10, INT_MAX) < 0) {
+        fail(p, "the first line must be `zkfs-update 1`");
+    } else if (!span_is(p->line, "1")) {
+        fail_with(p, EPROTONOSUPPORT, "this daemon knows only version 1 of the format");
+    }
+}
+
+/* Returns false after the list's last line. */
+static bool parse_line(struct parser *p)
+{
+    static const char *const verbs[] = { [UPDATE_CHECK] = "check",
+                                         [UPDATE_SET] = "set",
+                                         [UPDATE_CREATE] = "create",
+                                         [UPDATE_MKDIR] = "mkdir",
+                                         [UPDATE_DELETE] = "delete" };
+    const struct span word = take_word(p);
+    for (size_t verb = 0; verb < sizeof(verbs) / sizeof(verbs[0]); verb++) {
+        if (span_is(word, verbs[verb])) {
+            parse_item(p, (enum update_verb)verb);
+            return true;
+        }
+    }
+    if (span_is(word, "end")) {
+        parse_end(p);
+        return false;
+    }
+    if (span_is(word, "acl")) {
+        parse_acl(p);
+    } else if (span_is(word, "owner")) {
+        parse_owner(p);
+    } else {
+        fail(p, "expected check, set, create, mkdir, delete, acl, owner or end");
+    }
+    return true;
+}
+
+struct update_fault update_list_parse(const char *text, size_t len, struct update_list *out)
+{
+    struct parser p = { .rest = { text, text + len }, .list = out, .acl = BUF_EMPTY };
+    *out = (struct update_list){ .items = NULL };
+    if (take_line(&p)) {
+        parse_header(&p);
+    }
+    for (bool has_more = true; has_more;) {
+        has_more = !p.fault.err && take_line(&p) && parse_line(&p);
+    }
+    free(p.next.path);
+    buf_fini(&p.acl);
+    return p.fault;
+}
+
+void update_list_fini(struct update_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        free(list->items[i].path);
+        acl_free(&list->items[i].acl);
+    }
+    free(list->items);
+    *list = (struct update_list){ .items = NULL };
+}

@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fusefs/core/control/control_update.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "client/base/acl_text.h"
+#include "client/base/errno_map.h"
+#include "common/log.h"
+#include "fusefs/core/base/in_doubt.h"
+#include "fusefs/core/base/mutant.h"
+#include "fusefs/core/base/value.h"
+#include "fusefs/core/control/update_plan.h"
+#include "fusefs/core/core.h"
+#include "fusefs/core/file/former_acl.h"
+#include "fusefs/core/notify/invalidation.h"
+#include "fusefs/core/read/background.h"
+#include "fusefs/core/reply/precheck.h"
+#include "fusefs/core/step/action.h"
+#include "fusefs/core/step/request.h"
+#include "fusefs/core/step/zk_request.h"
+
+/* How often a list is planned, if other clients keep changing its znodes before the multi. */
+enum { TRIES_MAX = 20 };
+
+/* One fsync that applies a list. */
+struct update {
+    struct request r;
+    struct handle *handle; /* referenced */
+    struct value *text;    /* counted; a copy of the list, which later writes cannot change */
+    struct update_plan plan;
+    size_t pending; /* reads in flight, plus one while they are being sent */
+    int tries;
+};
+
+static void set_error(struct handle *h, int err)
+{
+    draft_fail(&h->draft, failure_from_errno(err));
+    dirty_note(&h->dirty);
+}
+
+/* Logs the fault, and keeps its errno for each later fsync. A failed check is the normal outcome of
+ * a race between two writers, so it is no warning. */
+static void refuse(struct handle *h, struct update_fault fault)
+{
+    bool is_race = fault.err == ESTALE || fault.err == EEXIST;
+    action_log(h->core, is_race ? LOG_INFO : LOG_WARN, "update", "%s path=%s line=%d: %s",
+               fault.err == EIO ? "the outcome of an update is unknown" : "an update was refused",
+               h->inode->path, fault.line, fault.reason);
+    set_error(h, fault.err);
+}
+
+static void update_end(struct update *u, struct update_fault fault)
+{
+    if (fault.err && fault.err != EINTR) {
+        refuse(u->handle, fault);
+    }
+    reply_err(&u->r, fault.err);
+    update_plan_fini(&u->plan);
+    value_unref(u->text);
+    handle_unref(u->handle);
+    free(u);
+}
+
+/* ---- after the multi ------------------------------------------------------------------------- */
+
+static void on_shown(struct core *core, uint64_t id)
+{
+    struct update *u = (struct update *)(uintptr_t)id;
+    (void)core;
+    set_error(u->handle, 0);
+    update_end(u, (struct update_fault){ .err = 0 });
+}
+
+static void on_cache_current(void *arg, int rc)
+{
+    struct update *u = arg;
+    if (rc == ZOK) {
+        invalidation_after(u->r.core, on_shown, (uintptr_t)u);
+    } else {
+        update_end(u, (struct update_fault){ EIO, 0,
+                                             "the ensemble has applied the list, but the mount "
+                                             "could not read the result" });
+    }
+}
+
+/* The server has sent the watch events of the multi before its reply. So the mount shows the new
+ * version once the reads and invalidations that those events have caused are done. */
+static void await_cache(struct update *u)
+{
+    for (int i = 0; i < u->plan.step_count; i++) {
+        if (u->plan.steps[i].type == ZKC_STEP_CREATE) {
+            former_acl_forget(u->r.core, u->plan.steps[i].path);
+        }
+    }
+    background_after_urgent(u->r.core, on_cache_current, u);
+}
+
+static const char *explain_refusal(int rc)
+{
+    switch (errno_from_zk(rc)) {
+    case EACCES:
+        return "an ACL denies the mount this change, or the write to a directory above it";
+    case ENOTEMPTY:
+        return "the directory is not empty";
+    case ESTALE:
+    case ENOENT:
+    case EEXIST:
+        return "other clients keep changing the entry";
+    default:
+        return cause_text(failure_from_zk(rc).cause);
+    }
+}
+
+/* Returns the line of the step that the server has refused, or 0 if the server names none. */
+static int find_refused_line(const struct update *u, const struct zkc_result *result)
+{
+    for (int i = 0; result->results && i < u->plan.step_count; i++) {
+        if (result->results[i].err == result->rc) {
+            return u->plan.lines[i];
+        }
+    }
+    return 0;
+}
+
+static void read_nodes(struct update *u);
+
+static void on_multi(void *arg, const struct zkc_result *result)
+{
+    struct update *u = arg;
+    int rc = result->rc;
+    if (rc == ZOK) {
+        await_cache(u);
+        return;
+    }
+    int err = errno_from_zk(rc);
+    if (MUTANT(UPDATE) && in_doubt_is_unknown(rc)) {
+        rc = ZBADVERSION;
+    } else if (in_doubt_is_unknown(rc) || rc == ZSESSIONEXPIRED || err == EIO) {
+        update_end(u, (struct update_fault){ EIO, 0, cause_text(failure_from_errno(EIO).cause) });
+        return;
+    }
+    set_error(u->handle, 0);
+    draft_on_refused(&u->handle->draft);
+    bool is_race = rc == ZBADVERSION || rc == ZNONODE || rc == ZNODEEXISTS;
+    if (is_race && ++u->tries < TRIES_MAX) {
+        update_plan_fini(&u->plan);
+        read_nodes(u); /* the new plan finds out whether one of the list's own checks has failed */
+    } else {
+        update_end(u, (struct update_fault){ is_race ? ESTALE : err, find_refused_line(u, result),
+                                             explain_refusal(rc) });
+    }
+}
+
+/* ---- before the multi ------------------------------------------------------------------------ */
+
+static void send_multi(struct update *u)
+{
+    if (!request_is_open(&u->r)) {
+        update_end(u, (struct update_fault){ .err = EINTR });
+        return;
+    }
+    struct update_fault fault = update_plan_build(&u->plan);
+    if (fault.err || u->plan.step_count == 0) {
+        draft_on_sent(&u->handle->draft);
+        update_end(u, fault);
+        return;
+    }
+    /* From here on, neither a second fsync nor the next daemon may send the list. */
+    draft_on_sent(&u->handle->draft);
+    set_error(u->handle, EIO);
+    zk_request_multi(u->r.core, u->plan.steps, u->plan.step_count, &u->r, on_multi, u);
+}
+
+static void end_read(struct update *u)
+{
+    if (--u->pending == 0) {
+        send_multi(u);
+    }
+}
+
+static void on_value(void *arg, const struct zkc_result *result)
+{
+    struct update_node *node = arg;
+    /* The mount shows an empty znode whose data it may not read as a file. */
+    node->kind = result->rc == ZOK && !result->value ? INODE_DIR : INODE_FILE;
+    node->rc = result->rc == ZNOAUTH ? ZOK : result->rc;
+    end_read(node->reader);
+}
+
+static void on_acl(void *arg, const struct zkc_result *result)
+{
+    struct update_node *node = arg;
+    struct update *u = node->reader;
+    node->rc = result->rc;
+    if (node->rc == ZOK && acl_copy(result->acl, &node->acl) != 0) {
+        node->rc = ZKC_NO_MEMORY;
+    }
+    if (node->rc == ZOK) {
+        node->stat = *result->stat;
+        node->kind = cache_kind_of(&u->r.core->cache, node->path, &node->stat);
+    }
+    if (node->rc == ZOK && node->kind == INODE_UNKNOWN) {
+        /* Only the value tells an empty directory, which has null data, from an empty file. */
+        zk_request_get(u->r.core, node->path, 0, on_value, node);
+    } else {
+        end_read(u);
+    }
+}
+
+/* Reads past the cache, because no watch reports a change of an ACL. */
+static void read_nodes(struct update *u)
+{
+    struct core *core = u->r.core;
+    const struct handle *h = u->handle;
+    const struct inode *dir = inode_owner(h->inode);
+    const struct update_user user = { h->opener.uid, h->opener.gid, u->r.thread };
+    struct update_fault fault =
+        update_plan_init(&u->plan, core, user, dir->path, u->text->bytes, u->text->len);
+    if (!fault.err && dir->dead) {
+        fault = (struct update_fault){ ESTALE, 0, "the directory has been deleted" };
+    }
+    if (fault.err) {
+        update_end(u, fault);
+        return;
+    }
+    u->pending = 1;
+    list_for_each (l, &u->plan.nodes) {
+        struct update_node *node = list_entry(l, struct update_node, link);
+        node->reader = u;
+        u->pending++;
+        zk_request_get_acl(core, node->path, ZKC_MANY, on_acl, node);
+    }
+    end_read(u);
+}
+
+/* ---- the file's operations ------------------------------------------------------------------- */
+
+static bool has_unsent_list(const struct handle *h)
+{
+    return h->draft.is_dirty && h->draft.len > 0 && !h->draft.error;
+}
+
+static void update_fsync(struct request *r, struct handle *h)
+{
+    if (h->draft.len == 0 && !h->draft.error) {
+        refuse(h, (struct update_fault){ EINVAL, 0, "no list was written to this descriptor" });
+    }
+    int err = has_unsent_list(h) ? precheck_write(r->core) : h->draft.error;
+    if (err || !has_unsent_list(h)) {
+        reply_err(r, err);
+        return;
+    }
+    struct value *text = value_new(h->draft.data, h->draft.len, 0, 0);
+    if (!text) {
+        reply_err(r, ENOMEM);
+        return;
+    }
+    struct update *u = request_keep(r, sizeof(*u), REQUEST_CHANGES);
+    if (!u) {
+        value_unref(text);
+        return;
+    }
+    u->handle = handle_ref(h);
+    u->text = text;
+    read_nodes(u);
+}
+
+/* Appends to the list, whatever the offset is. A list that was applied therefore cannot be written
+ * over and sent again by accident. */
+static void update_write(struct request *r, struct handle *h, const struct op *op)
+{
+    int err = h->draft.error;
+    if (!err) {
+        err = handle_write(h, op->bytes, op->size, (off_t)h->draft.len);
+        if (err == EFBIG) {
+            refuse(h, (struct update_fault){ err, 0, "the list is larger than max_data bytes" });
+        }
+    }
+    reply_write(r, err, op->size);
+}
+
+/* Reports a complete list that still needs its fsync, so that `cat list > update` does not seem to
+ * succeed. It discards nothing, because the descriptor may have duplicates. */
+static void update_flush(struct request *r, struct handle *h)
+{
+    int err = 0;
+    if (has_unsent_list(h)) {
+        struct update_list list;
+        err = update_list_parse(h->draft.data, h->draft.len, &list).err ? 0 : ECANCELED;
+        update_list_fini(&list);
+    }
+    reply_err(r, err);
+}
+
+static void update_release(struct handle *h)
+{
+    if (has_unsent_list(h)) {
+        refuse(h, (struct update_fault){ ECANCELED, 0, "the file was closed without an fsync" });
+    }
+    handle_drop_draft(h);
+}
+
+const struct handle_ops control_update_ops = { .write = update_write,
+                                               .flush = update_flush,
+                                               .fsync = update_fsync,
+                                               .release = update_release };
