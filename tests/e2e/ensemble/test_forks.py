@@ -78,6 +78,19 @@ def test_two_sides_with_writes_refuse_each_other_until_the_remedy(site, bench, l
     site.wait_for_paths(DATA | {"/theirs"})
 
 
+def test_the_logged_remedy_keeps_the_lone_side_against_a_majority(site, bench):
+    site.serve_alone("/alone", lines=())
+    site.start_some((2, 3), THREE).create("/theirs")
+    site.launch(1, THREE)
+    wait_for_log(site[1], "Omit --join if they are a majority")
+    for sid in 2, 3:
+        site[sid].stop()
+    for sid in 2, 3:
+        bench.run([ZKSERVER, "initialize", "--force", site[sid].config])
+        site.launch(sid, THREE)
+    site.wait_for_paths(DATA | {"/alone"})
+
+
 @each_edit
 def test_a_member_reports_that_it_serves_alone_until_it_rejoins(site, lines):
     assert not is_serving_alone(site[1])

@@ -181,3 +181,17 @@ def test_procedure(bench, row, kind):
         for server in servers:
             assert site.paths(server) >= DATA
         assert site.create("/afterwards", at=servers[0]) < 2**53
+
+
+@pytest.mark.long("the procedures once more, with another setting")
+@pytest.mark.parametrize(
+    "procedure",
+    [grow_stopped, grow_rolling, shrink_to_two, move_directories, move_to_new_addresses, rename_hosts, replace_a_disk, copy_the_newest_snapshot],
+    ids=lambda procedure: procedure.__name__,
+)
+def test_strict_membership_adds_no_step(bench, procedure):
+    with Site(bench, count=5, strictMembership="true") as site:
+        servers = procedure(site.start_with_data())
+        for server in servers:
+            assert site.paths(server) >= DATA
+        site.create("/afterwards", at=servers[0])

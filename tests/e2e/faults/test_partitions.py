@@ -138,6 +138,15 @@ def test_kill_9_of_one_after_the_other(new_scene, kinds):
     three.finish()
 
 
+@pytest.mark.apache
+@pytest.mark.apache_versions
+@pytest.mark.parametrize("kinds", [["zkserver", "zkserver", "apache"], ["apache", "zkserver", "apache"]], ids=["one", "two"])
+def test_twenty_failovers_beside_apaches_servers(new_scene, kinds):
+    three = new_scene(kinds=kinds).start()
+    assert {server.kind for server in three.kill_leaders(20)} == {"zkserver", "apache"}
+    three.finish()
+
+
 @with_any_kinds
 @pytest.mark.slow
 def test_leader_that_stands_still_for_longer_than_sync_limit(new_scene, kinds):

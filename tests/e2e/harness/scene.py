@@ -83,6 +83,19 @@ class Scene:
         self.ensemble.wait_until_serving()
         self.writes_go_on(count=count)
 
+    def kill_leaders(self, count):
+        """Kills and restarts one leader after another, and returns those servers."""
+        killed = []
+        for _ in range(count):
+            leader = self.ensemble.leader()
+            leader.kill9()
+            killed.append(leader)
+            self.leader_among(self.ensemble.running())
+            self.writes_go_on(count=3)
+            leader.start(wait=False)
+            self.heal(count=3)
+        return killed
+
     def finish(self):
         """The clients end, and everything is held against what they were told."""
         for client in self.clients:
