@@ -187,9 +187,9 @@ static int positionals_apply(struct mountd_options *o, const struct positionals 
         return fusefs_options_set_hosts(&o->fs, p->values[0], error);
     }
     if (wanted == 2 && strcmp(p->values[0], "none") != 0 && strcmp(p->values[0], "embedded") != 0) {
-        *error = xasprintf("%s: an embedded server and an ensemble exclude each other; to keep the "
-                           "server's data in that directory, write --embedded=%s",
-                           p->values[0], p->values[0]);
+        *error = xasprintf("%s: an embedded server and an ensemble exclude each other; to name the "
+                           "server's data directory, write --embedded=DIR",
+                           p->values[0]);
         return -EINVAL;
     }
     return 0;

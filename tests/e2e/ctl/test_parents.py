@@ -47,7 +47,7 @@ def test_other_files_are_refused_with_advice(ctl, new_mount, zk):
 def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
     """With -o posix, a chmod creates and deletes a child. An import keeps the count of those children, but not of ACL changes."""
     make_idle_parent(zk, "/described", b"the shop's instances")
-    make_idle_parent(zk, "/protected")
+    make_idle_parent(zk, "/protected", b"{}")
     zk.set_acls("/protected", zk.get_acls("/protected")[0])
     mount = new_mount(options=["posix"])
     for name, value in ("conf", b"value"), ("job.lock", b""):
@@ -55,10 +55,12 @@ def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
         (mount / name).chmod(0o600)
     zk.create("/imported", b"value", acl=zk.get_acls("/conf")[0])
     zk.delete(zk.create("/imported/gone"))
+    zk.create("/owned", b"", acl=zk.get_acls("/conf")[0])
+    zk.delete(zk.create("/owned/gone"))
     mount = new_mount("later", options=["posix"])
     assert [os.getxattr(mount / name, "user.zk.hasMode") for name in ("conf", "described")] == [b"1", b"0"]
     assert "user.zk.hasMode" not in os.listxattr(mount / "conf")
-    expected = {"conf": 69, "job.lock": 69, "imported": 69, "described": 0, "protected": 0}
+    expected = {"conf": 69, "job.lock": 69, "imported": 69, "described": 0, "protected": 0, "owned": 0}
     assert {name: ctl.run("enqueue", mount / name, stdin="x").returncode for name in expected} == expected
 
 

@@ -146,7 +146,7 @@ static void test_embedded(void **state)
     refuse("zkfs a /mnt -o embedded_port=2181", "need --embedded");
     refuse("zkfs --embedded /mnt -o embedded_admin_port=65536", "embedded_admin_port=65536");
     refuse("zkfs --embedded a:2181 /mnt", "exclude each other");
-    refuse("zkfs --embedded data /mnt", "write --embedded=data");
+    refuse("zkfs --embedded data /mnt", "write --embedded=DIR");
     refuse("zkfs --embedded", "expected MOUNTPOINT");
     refuse("zkfs --embedded= /mnt", "--embedded=");
 }
