@@ -227,6 +227,9 @@ static int truncate_at_once(struct core *core, struct inode *inode, struct handl
     if (h && h->is_writable) {
         return handle_truncate(h, (size_t)size);
     }
+    if (inode->kind == INODE_CONTROL_UPDATE && size == 0) {
+        return 0; /* each open starts empty, and with page_cache its O_TRUNC arrives here */
+    }
     if (inode_is_control(inode) && inode->kind != INODE_CONTROL_DATA) {
         return EACCES;
     }
