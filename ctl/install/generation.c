@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/install/generation.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+
+struct generation generation_read(const char *dir)
+{
+    int64_t mzxid = 0;
+    int64_t length = 0;
+    int err = files_read_number(dir, "mzxid", &mzxid);
+    if (!err) {
+        err = files_read_number(dir, "dataLength", &length);
+    }
+    /* A transaction leaves a directory with data alone. */
+    if (length > 0 || err == -ENODATA || err == -EOPNOTSUPP || err == -EACCES) {
+        return (struct generation){ GENERATION_NONE, 0 };
+    }
+    return (struct generation){ err ? GENERATION_UNKNOWN : GENERATION_KNOWN, mzxid };
+}
+
+/* For a moment after a transaction has created a name, the kernel can still remember that the name
+ * was missing. An entry that an ordinary call has removed leaves a pzxid above the mzxid. */
+void generation_note_missing(struct content_entry *dir, const char *path)
+{
+    struct stat st;
+    int64_t pzxid = 0;
+    if (dir->generation.state != GENERATION_KNOWN ||
+        files_read_number(dir->origin, "pzxid", &pzxid) != 0 || pzxid != dir->generation.mzxid) {
+        return;
+    }
+    /* A dangling link, a special file and an unstored file are always left out. */
+    if (lstat(path, &st) != 0 || S_ISDIR(st.st_mode) ||
+        (S_ISREG(st.st_mode) && listxattr(path, NULL, 0) != 0)) {
+        dir->generation.state = GENERATION_TORN;
+    }
+}
+
+static bool is_below(const struct content_entry *e, const struct content_entry *dir)
+{
+    size_t len = strlen(dir->path);
+    return strncmp(e->path, dir->path, len) == 0 && (e->path[len] == '/' || e->path[len] == '\0');
+}
+
+/* Returns whether a file or a listing in the subtree is newer than the first look at its top.
+ * Without this test, a client that keeps touching the directory would starve the reader. */
+static bool has_newer_entry(const struct content *c, size_t top)
+{
+    const struct content_entry *dir = &c->entries[top];
+    for (size_t i = top; i < c->count && is_below(&c->entries[i], dir); i++) {
+        const struct content_entry *e = &c->entries[i];
+        int64_t zxid = 0;
+        if (files_read_number(e->origin, S_ISDIR(e->mode) ? "pzxid" : "mzxid", &zxid) != 0 ||
+            zxid > dir->generation.mzxid) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_directory(const struct content *c, size_t index)
+{
+    const struct content_entry *dir = &c->entries[index];
+    enum generation_state state = dir->generation.state;
+    if (state == GENERATION_NONE || state == GENERATION_TORN) {
+        return state == GENERATION_NONE ? 0 : -CTL_ECHANGING;
+    }
+    int64_t mzxid = 0;
+    int err = files_read_number(dir->origin, "mzxid", &mzxid);
+    if (index > 0 && (err == -ENOENT || err == -ESTALE)) {
+        return 0; /* a transaction that removes a subdirectory also changes the parent's mzxid */
+    }
+    if (state == GENERATION_UNKNOWN) {
+        /* If the mount had no server at both looks, the files have come from its cache. */
+        if (err && (err == -EHOSTDOWN || files_check_session(dir->origin) == -EHOSTDOWN)) {
+            return 0;
+        }
+        return err ? err : -CTL_ECHANGING;
+    }
+    if (!err && mzxid != dir->generation.mzxid && has_newer_entry(c, index)) {
+        return -CTL_ECHANGING;
+    }
+    return err;
+}
+
+int generation_check(const struct content *c)
+{
+    int err = 0;
+    for (size_t i = 0; i < c->count && !err; i++) {
+        err = check_directory(c, i);
+    }
+    return err;
+}
