@@ -22,6 +22,7 @@
 #include "ctl/base/watchdog.h"
 #include "ctl/core/publish_sm.h"
 #include "ctl/ctl.h"
+#include "ctl/publish/directory.h"
 #include "ctl/publish/history.h"
 #include "ctl/publish/protect.h"
 #include "ctl/publish/store.h"
@@ -34,6 +35,7 @@ struct publisher {
     struct publish sm;
     enum publish_event last_event;
     struct place file, history_dir, group_dir;
+    struct directory directory;   /* if the source is a directory */
     struct history history;       /* with --history */
     struct group group;           /* with --group */
     struct monitor monitor;       /* with --group */
@@ -72,6 +74,57 @@ static mode_t read_mode(const char *name)
     return result == 0 ? st.st_mode : 0;
 }
 
+/* The source may be a new directory on a mount that has not heard of it yet. A directory on
+ * standard input has no name to read it by, so its mode counts as unknown. */
+static mode_t read_source_mode(const char *name)
+{
+    mode_t mode = read_mode(name);
+    char *path = files_absolute(name);
+    if (mode == 0 && files_check_mount(path) == 0 && place_sync(path) == 0) {
+        mode = read_mode(name);
+    }
+    free(path);
+    return S_ISDIR(mode) && strcmp(name, "-") == 0 ? 0 : mode;
+}
+
+static bool publishes_directory(const struct publisher *p)
+{
+    return S_ISDIR(p->source_mode);
+}
+
+/* As for a file, a base that is missing or /dev/null counts as empty. */
+static int read_directory_base(const char *name, struct file_value *out)
+{
+    if (read_source_mode(name) == 0 || strcmp(name, "/dev/null") == 0) {
+        return read_input(name, true, out);
+    }
+    struct dir_value entries = { 0 };
+    int err = directory_read_input(name, &entries, out);
+    dir_value_clear(&entries);
+    out->exists = true;
+    return err ? CTL_EXIT_UNAVAILABLE : 0;
+}
+
+static int read_directory_inputs(struct publisher *p)
+{
+    struct directory *d = &p->directory;
+    *d = (struct directory){ .place = &p->file,
+                             .history = &p->history_dir,
+                             .mode = p->o->access.mode };
+    p->history.directory = d;
+    char *source = files_absolute(p->o->operands[0]);
+    int err = directory_read_input(source, &d->source, &p->sm.value);
+    free(source);
+    if (!err && d->source.count <= 1) {
+        say("the directory %s is empty, so nothing is published", p->o->operands[0]);
+        return CTL_EXIT_FAILED;
+    }
+    if (err || directory_check_source(d) != 0) {
+        return CTL_EXIT_UNAVAILABLE;
+    }
+    return p->o->base ? read_directory_base(p->o->base, &p->sm.base) : 0;
+}
+
 static int read_inputs(struct publisher *p)
 {
     const char *source = p->o->operands[0];
@@ -84,7 +137,6 @@ static int read_inputs(struct publisher *p)
             strcmp(source, "-") == 0 ? "standard input" : source);
         return CTL_EXIT_FAILED;
     }
-    p->source_mode = read_mode(source);
     return p->o->base ? read_input(p->o->base, true, &p->sm.base) : 0;
 }
 
@@ -114,6 +166,22 @@ static int check_history_place(const struct publisher *p)
     return CTL_EXIT_USAGE;
 }
 
+static int check_directory_place(const struct publisher *p)
+{
+    struct stat st;
+    if (stat(p->o->path, &st) == 0 && !S_ISDIR(st.st_mode)) {
+        say("cannot replace the file %s with %s: %s", p->o->path, p->o->operands[0],
+            say_reason(-EISDIR));
+        return CTL_EXIT_UNAVAILABLE;
+    }
+    if (p->o->group && p->group_dir.device == p->file.device &&
+        place_is_below(p->group_dir.znode, p->file.znode)) {
+        say("--group must be outside the published directory");
+        return CTL_EXIT_USAGE;
+    }
+    return 0;
+}
+
 static int find_places(struct publisher *p)
 {
     const struct ctl_options *o = p->o;
@@ -123,7 +191,12 @@ static int find_places(struct publisher *p)
         return CTL_EXIT_UNAVAILABLE;
     }
     const char *slash = strrchr(o->operands[1], '/');
-    if ((slash && !slash[1]) || (stat(o->path, &st) == 0 && S_ISDIR(st.st_mode))) {
+    if (publishes_directory(p)) {
+        int status = check_directory_place(p);
+        if (status) {
+            return status;
+        }
+    } else if ((slash && !slash[1]) || (stat(o->path, &st) == 0 && S_ISDIR(st.st_mode))) {
         return say_cannot("publish to", o->path, -EISDIR);
     }
     if (!o->history) {
@@ -160,6 +233,22 @@ static int check_existing_mode(const struct publisher *p)
             p->o->path, (unsigned)mode);
     }
     return 0;
+}
+
+static int begin_file(struct publisher *p)
+{
+    int status = read_inputs(p);
+    if (!status) {
+        status = find_places(p);
+    }
+    return status ? status : check_existing_mode(p);
+}
+
+/* The places come first, so that a mistyped command fails before it reads a large tree. */
+static int begin_directory(struct publisher *p)
+{
+    int status = find_places(p);
+    return status ? status : read_directory_inputs(p);
 }
 
 /* ---- the operations ---------------------------------------------------------------------------------------------------- */
@@ -267,7 +356,9 @@ static enum publish_event load(struct publisher *p)
     } else {
         event = conclude(place_sync(p->file.path), "reach", p->o->path);
     }
-    if (event == PUBLISH_ON_OK) {
+    if (event == PUBLISH_ON_OK && publishes_directory(p)) {
+        event = event_of(directory_load(&p->directory, &round->current));
+    } else if (event == PUBLISH_ON_OK) {
         event = conclude(store_read(p->file.path, &round->current), "read", p->o->path);
     }
     struct tm utc;
@@ -290,7 +381,16 @@ static void warn_if_exposed(const struct publisher *p)
     }
 }
 
-static enum publish_event create(const struct publisher *p)
+static enum publish_event store_directory(struct publisher *p)
+{
+    int err = directory_store(&p->directory, &p->sm.round, publish_target(&p->sm));
+    if (!err && p->sm.goal == PUBLISH_TO_STORE) {
+        directory_warn_if_exposed(&p->directory);
+    }
+    return event_of(err);
+}
+
+static enum publish_event create(struct publisher *p)
 {
     struct protection before = { 0 };
     const struct publish_round *round = &p->sm.round;
@@ -299,12 +399,14 @@ static enum publish_event create(const struct publisher *p)
     if (was_deleted) {
         event = event_of(history_read_last_protection(&p->history, round, &before));
     }
-    if (event == PUBLISH_ON_OK) {
+    if (event == PUBLISH_ON_OK && publishes_directory(p)) {
+        event = store_directory(p);
+    } else if (event == PUBLISH_ON_OK) {
         const struct store_access access = { was_deleted ? &before : NULL, p->o->access.mode };
         int err = store_create(p->file.path, &p->sm.value.bytes, &access);
         event = conclude(err, "create", p->o->path);
     }
-    if (event == PUBLISH_ON_OK) {
+    if (event == PUBLISH_ON_OK && !publishes_directory(p)) {
         warn_if_exposed(p);
     }
     free(before.acl);
@@ -322,14 +424,24 @@ static enum publish_event save(struct publisher *p)
 /* The history would be denied too, and its error would name the wrong file. */
 static enum publish_event prepare(struct publisher *p)
 {
-    if (publish_needs_store(&p->sm) && store_is_denied(p->file.path)) {
+    if (!publish_needs_store(&p->sm)) {
+        return save(p);
+    }
+    int err = 0;
+    if (!publishes_directory(p) && store_is_denied(p->file.path)) {
         return conclude(-EACCES, "write", p->o->path);
     }
-    return save(p);
+    if (publishes_directory(p) && p->o->group && p->sm.goal == PUBLISH_TO_STORE) {
+        err = directory_prepare_restore(&p->directory);
+    }
+    return err ? event_of(err) : save(p);
 }
 
-static enum publish_event store(const struct publisher *p)
+static enum publish_event store(struct publisher *p)
 {
+    if (publishes_directory(p)) {
+        return store_directory(p);
+    }
     int err = store_replace(p->file.path, &p->sm.round.current, &publish_target(&p->sm)->bytes);
     return conclude(err, "write", p->o->path);
 }
@@ -368,6 +480,7 @@ static enum rollout_end await_target(struct publisher *p, struct rollout *r)
     r->group = &p->group;
     r->monitor = &p->monitor;
     r->expected = publish_target(&p->sm);
+    r->expects_directory = publishes_directory(p);
     start_timeout(p);
     enum rollout_end end = rollout_await(r, p->deadline_ms);
     start_timeout(p);
@@ -539,17 +652,13 @@ int ctl_publish(const struct ctl_options *o)
                              .retries = o->retry,
                              .history = o->history ? PUBLISH_KEEPS_HISTORY : PUBLISH_NO_HISTORY };
     signals_stop_at_hangup(true);
-    int status = read_inputs(&p);
-    if (!status) {
-        status = find_places(&p);
-    }
-    if (!status) {
-        status = check_existing_mode(&p);
-    }
+    p.source_mode = read_source_mode(o->operands[0]);
+    int status = publishes_directory(&p) ? begin_directory(&p) : begin_file(&p);
     if (!status) {
         status = o->group ? run_in_group(&p) : run(&p);
     }
     history_dir_fini(&p.history);
+    directory_fini(&p.directory);
     place_fini(&p.file);
     place_fini(&p.history_dir);
     place_fini(&p.group_dir);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -12,6 +13,7 @@
 #include "ctl/base/files.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
+#include "ctl/core/dir_value.h"
 
 enum { PROGRESS_MS = 250 };
 
@@ -105,13 +107,32 @@ static void count_turns(struct tally *t, const struct group *g, const struct con
     }
 }
 
-static bool is_replaced(const struct file_value *expected, const struct content *source, int err)
+static bool has_entries(const struct content *source, const struct file_value *expected)
+{
+    struct dir_value found = { 0 };
+    struct file_value encoded = { 0 };
+    for (size_t i = 0; i < source->count; i++) {
+        const struct content_entry *e = &source->entries[i];
+        buf_append(&dir_value_add(&found, e->path, S_ISDIR(e->mode))->bytes, buf_head(&e->bytes),
+                   buf_readable(&e->bytes));
+    }
+    dir_value_sort(&found);
+    dir_value_encode(&found, &encoded);
+    bool is_equal = file_value_equals(&encoded, expected);
+    file_value_clear(&encoded);
+    dir_value_clear(&found);
+    return is_equal;
+}
+
+static bool is_replaced(const struct rollout *r, const struct content *source, int err)
 {
     if (err) {
         return err == -ENOENT;
     }
-    return content_is_directory(source) ||
-           !file_value_has_bytes(expected, &source->entries[0].bytes);
+    if (content_is_directory(source)) {
+        return !r->expects_directory || !has_entries(source, r->expected);
+    }
+    return r->expects_directory || !file_value_has_bytes(r->expected, &source->entries[0].bytes);
 }
 
 /* Returns the path that could not be read, or NULL. */
@@ -128,7 +149,7 @@ static const char *count(const struct rollout *r, struct tally *t, int *err)
     *t = (struct tally){ 0 };
     monitor_begin(m);
     *err = content_read_watched(&source, o->path, m);
-    t->is_replaced = r->expected && is_replaced(r->expected, &source, *err);
+    t->is_replaced = r->expected && is_replaced(r, &source, *err);
     const char *unreadable = *err ? o->path : NULL;
     if (!*err) {
         *err = group_version(g, &source, m, version);

@@ -27,6 +27,7 @@ struct rollout {
     const struct group *group;
     struct monitor *monitor;
     const struct file_value *expected; /* NULL: whatever the source has */
+    bool expects_directory;            /* expected is encoded as in core/dir_value.h */
     int64_t hosts_min;
     enum rollout_output output;
     struct rollout_counts counts; /* set by rollout_await */

@@ -114,6 +114,19 @@ const char *say_reason(int err)
         return "the mount does not store modes; --mode needs a mount with -o posix";
     case CTL_ECHANGING:
         return "the directory changes faster than it can be read as one version";
+    case CTL_ENOUPDATE:
+        return "the mount's daemon is too old to publish a directory; upgrade it to 0.6.0 or later";
+    case CTL_EREQUEST:
+        return "the directory does not fit one ZooKeeper request, which is about 1 MB by default";
+    case CTL_ENAME:
+        return "ZooKeeper or the mount does not allow one of the names, such as a name with a "
+               "control character or an emoji";
+    case CTL_ESPECIAL:
+        return "it is a symbolic link or a special file, which a published directory cannot have";
+    case CTL_EEPHEMERAL:
+        return "it is an ephemeral znode, which a published directory cannot have";
+    case CTL_EDIRDATA:
+        return "the directory's znode holds data, which a published directory cannot have";
     case ESHUTDOWN:
         return "the mount's daemon is stopping";
     case ENOTCONN:

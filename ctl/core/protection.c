@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/buf.h"
+
 static const char anyone[] = "world:anyone";
 static const char metadata[] = "digest:zkfs1;";
 
@@ -68,6 +70,22 @@ bool protection_is_masked(const struct protection *p)
         }
     }
     return false;
+}
+
+bool protection_is_open(const struct protection *p)
+{
+    return strcmp(p->acl, "world:anyone:cdrwa\n") == 0;
+}
+
+char *protection_copy_grants(const char *acl)
+{
+    struct buf grants = BUF_EMPTY;
+    for (struct grant g; next_grant(&acl, &g);) {
+        if (!has_prefix(&g, metadata)) {
+            buf_append(&grants, g.id, (size_t)(acl - g.id));
+        }
+    }
+    return buf_take_str(&grants);
 }
 
 static bool admits(const char *acl, const struct grant *reader)

@@ -18,6 +18,10 @@ struct protection {
 void protection_apply_metadata(struct protection *p);
 /* Whether the server has hidden a digest of the ACL, which therefore cannot be copied. */
 bool protection_is_masked(const struct protection *p);
+/* Returns whether the ACL restricts nobody, and stores no mode. */
+bool protection_is_open(const struct protection *p);
+/* Returns the text of an ACL without the entry that stores a mode. The caller frees the result. */
+char *protection_copy_grants(const char *acl);
 /* Whether the ACL of limit admits every reader that the ACL of p admits. */
 bool protection_acl_is_within(const struct protection *p, const struct protection *limit);
 /* The same for modes. The caller is a user whom limit is known to admit. */

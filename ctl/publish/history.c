@@ -14,6 +14,7 @@
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/say.h"
+#include "ctl/publish/dir_store.h"
 #include "ctl/publish/protect.h"
 #include "ctl/publish/store.h"
 
@@ -102,12 +103,26 @@ static int parse_log(const struct history *h, struct history_log *log)
     return -EINVAL;
 }
 
+static int read_directory_copy(const char *path, struct file_value *out)
+{
+    struct dir_value entries = { 0 };
+    char *culprit;
+    int err = dir_store_read(path, DIR_STORE_VALUE, &entries, &culprit);
+    if (!err) {
+        dir_value_encode(&entries, out);
+    }
+    free(culprit);
+    dir_value_clear(&entries);
+    /* A directory that the mount may not read shows as a file. */
+    return err == -ENOTDIR && files_is_unreadable(path) ? -EACCES : err;
+}
+
 /* Another publisher's copy can be private. */
 static int read_copy(const struct history *h, int64_t number, struct publish_copy *out)
 {
     char *path = path_of_copy(h, number);
     out->number = number;
-    int err = store_read(path, &out->value);
+    int err = h->directory ? read_directory_copy(path, &out->value) : store_read(path, &out->value);
     err = err == -EACCES ? 0 : report("read", path, err);
     free(path);
     return err;
@@ -190,6 +205,15 @@ static int read_protection(struct history *h)
     return report("check the protection of", h->dir, err);
 }
 
+/* Removes the log or a copy, which may be a directory. */
+static int remove_file(const char *path)
+{
+    if (unlink(path) == 0) {
+        return 0;
+    }
+    return errno == EISDIR ? dir_store_remove(path) : -errno;
+}
+
 /* Removes a file that the log does not list. If the lock is lost, the file may be the next holder's. */
 static int remove_unlisted(const struct history *h, const char *path)
 {
@@ -197,7 +221,7 @@ static int remove_unlisted(const struct history *h, const char *path)
     if (fgetxattr(h->lock, "user.zk.lease", lease, sizeof(lease)) < 0) {
         return -EIO;
     }
-    return unlink(path) == 0 ? 0 : -errno;
+    return remove_file(path);
 }
 
 /* Replaces the leftover of an interrupted round, which a reader may have open under an earlier mode. */
@@ -223,15 +247,25 @@ static int create_log(struct history *h, const struct history_log *log)
 {
     struct protection writable = h->protection;
     writable.mode |= S_IWUSR;
+    if (h->directory) {
+        writable.mode &= ~(mode_t)0111;
+    }
     history_log_format(&(struct history_log){ .header = log->header }, &h->text.bytes);
     return report("create", h->log, create_protected(h, h->log, &h->text.bytes, &writable));
 }
 
-static int write_copy(const struct history *h, const struct publish_copy *copy)
+static int write_copy(const struct history *h, const struct publish_round *round,
+                      const struct publish_copy *copy)
 {
     char *path = path_of_copy(h, copy->number);
-    int err = report("copy the value to", path,
+    int err;
+    if (h->directory) {
+        err = access(path, F_OK) == 0 ? report("replace", path, remove_unlisted(h, path)) : 0;
+        err = err ? err : directory_write_copy(h->directory, round, &copy->value, path);
+    } else {
+        err = report("copy the value to", path,
                      create_protected(h, path, &copy->value.bytes, &h->protection));
+    }
     free(path);
     return err;
 }
@@ -260,8 +294,9 @@ static void delete_expired(const struct history *h, const struct history_log *lo
         int64_t number = history_log_parse_number(names[i]->d_name);
         if (number > 0 && history_log_is_expired(log, number)) {
             char *path = path_of_copy(h, number);
-            if (unlink(path) != 0 && errno != ENOENT) {
-                report("delete the old value", path, -errno);
+            int err = remove_file(path);
+            if (err && err != -ENOENT) {
+                report("delete the old value", path, err);
             }
             free(path);
         }
@@ -293,7 +328,7 @@ int history_save(struct history *h, const struct publish_round *round)
         err = create_log(h, &round->log);
     }
     for (int i = 0; !err && i < round->new_count; i++) {
-        err = write_copy(h, &round->new_copies[i]);
+        err = write_copy(h, round, &round->new_copies[i]);
     }
     if (!err) {
         err = write_log(h, &round->log);

@@ -9,6 +9,7 @@
  */
 #include "ctl/core/protection.h"
 #include "ctl/core/publish_sm.h"
+#include "ctl/publish/directory.h"
 #include "ctl/publish/place.h"
 
 /* All zero is good for history_dir_fini. */
@@ -20,6 +21,8 @@ struct history {
     int lock;                     /* the caller's descriptor */
     struct file_value text;       /* of the stored log */
     struct protection protection; /* of the file, as last read */
+    /* The caller sets this member if the values are directories. */
+    const struct directory *directory;
 };
 
 void history_dir_init(struct history *h, const struct place *dir, const struct place *file);

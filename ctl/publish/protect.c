@@ -82,7 +82,7 @@ int protect_like(int fd, const struct protection *model)
 
 int protect_as_before(int fd, const struct protection *before)
 {
-    if (strcmp(before->acl, "world:anyone:cdrwa\n") == 0) {
+    if (protection_is_open(before)) {
         return set_owner_and_mode(fd, before);
     }
     return protect_like(fd, before);

@@ -329,8 +329,10 @@ static struct update_fault choose_metadata(const struct update_plan *plan,
     node->metadata = (struct metadata){ .state = METADATA_NONE };
     if (!o->posix) {
         posix_note_ignored(plan->core, node->path, NULL, item->mode);
-        return item->has_owner && o->strict ? fault_of(EPERM, "the mount does not store owners")
-                                            : no_fault;
+        const struct metadata shown = metadata_of(plan, node);
+        bool is_other = item->has_owner && (item->uid != shown.uid || item->gid != shown.gid);
+        return is_other && o->strict ? fault_of(EPERM, "the mount does not store owners")
+                                     : no_fault;
     }
     const struct metadata parent = metadata_of(plan, node->parent);
     bool inherits = parent.mode & S_ISGID;

@@ -188,11 +188,19 @@ static void set_quiet(struct request *r, const struct op *op)
     }
 }
 
+static void get_max_data(struct request *r, const struct op *op)
+{
+    struct buf text = BUF_EMPTY;
+    buf_printf(&text, "%d", r->core->options->max_data);
+    xattr_reply(r, 0, &text, op->size);
+}
+
 const struct xattr_local *xattr_local_find(const char *name)
 {
     static const struct xattr_local all[] = {
         { .name = "user.zk.fence", .get = get_fence },
         { .name = "user.zk.lease", .get = get_lease },
+        { .name = "user.zk.maxData", .get = get_max_data },
         { .name = "user.zk.quiet", .get = get_quiet, .set = set_quiet },
         { .name = "user.zk.room", .get = xattr_room_get },
         { .name = "user.zk.sync", .get = get_sync },

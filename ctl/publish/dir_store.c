@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/publish/dir_store.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+#include "ctl/publish/protect.h"
+#include "ctl/publish/store.h"
+
+/* A follower reads no more levels or entries than these. */
+enum { DEPTH_MAX = 32, ENTRIES_MAX = 200000 };
+enum { READERS_MAX = 128, READER_STACK_BYTES = 256 << 10 };
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+struct walk {
+    const char *top;
+    enum dir_store_scope scope;
+    bool is_on_mount;
+    struct dir_value *out;
+    size_t bytes;
+    char *culprit;
+};
+
+static bool has_control_character(const char *name)
+{
+    for (; *name; name++) {
+        if ((unsigned char)*name < ' ' || *name == '\x7f') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The mzxid is read before the bytes or the listing, so a change in between fails the update. */
+static int read_version(const char *real, struct dir_entry *e)
+{
+    int64_t obstacle = 0;
+    int err = files_read_number(real, "mzxid", &e->mzxid);
+    if (!err) {
+        err = files_read_number(real, e->is_directory ? "dataLength" : "ephemeralOwner", &obstacle);
+    }
+    if (!err && obstacle != 0) {
+        return e->is_directory ? -CTL_EDIRDATA : -CTL_EEPHEMERAL;
+    }
+    return err;
+}
+
+static int read_bytes(struct walk *w, const char *real, struct dir_entry *e)
+{
+    int fd = w->is_on_mount ? files_open_stored(real, O_NOFOLLOW)
+                            : open(real, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        int err = w->is_on_mount ? fd : -errno;
+        return err == -ENODATA ? 0 : err;
+    }
+    int err = files_read(fd, &e->bytes, STORE_BYTES_MAX - w->bytes);
+    w->bytes += buf_readable(&e->bytes);
+    close(fd);
+    return err == -EFBIG ? -CTL_EREQUEST : err;
+}
+
+static int read_entry(struct walk *w, const char *path, int depth);
+
+/* The mount reads ahead only for a program that uses the entries in the order of the listing. */
+static int read_children(struct walk *w, const char *real, const char *path, int depth)
+{
+    struct dirent **names = NULL;
+    int count = scandir(real, &names, NULL, NULL);
+    int err = count < 0 ? -errno : 0;
+    for (int i = 0; i < count; i++) {
+        const char *name = names[i]->d_name;
+        bool is_control = w->is_on_mount && strcmp(name, files_control_name()) == 0;
+        if (!err && !is_control && strcmp(name, ".") != 0 && strcmp(name, "..") != 0) {
+            char *below = xasprintf("%s/%s", path, name);
+            err = read_entry(w, below, depth + 1);
+            free(below);
+        }
+        free(names[i]);
+    }
+    free(names);
+    return err;
+}
+
+static int read_existing(struct walk *w, const char *real, const char *path, const struct stat *st,
+                         int depth)
+{
+    bool needs_value = w->scope == DIR_STORE_VALUE;
+    if (depth > DEPTH_MAX || w->out->count >= ENTRIES_MAX) {
+        return depth > DEPTH_MAX ? -CTL_EDEPTH : -CTL_EREQUEST;
+    }
+    if (has_control_character(path)) {
+        return -CTL_ENAME;
+    }
+    if (needs_value && !S_ISDIR(st->st_mode) && !S_ISREG(st->st_mode)) {
+        return -CTL_ESPECIAL;
+    }
+    /* A file that has no znode yet lists no attributes, and reading one would create the znode. */
+    if (w->is_on_mount && S_ISREG(st->st_mode) && listxattr(real, NULL, 0) == 0) {
+        return 0;
+    }
+    struct dir_entry *e = dir_value_add(w->out, path, S_ISDIR(st->st_mode));
+    e->protection = (struct protection){ st->st_mode, st->st_uid, st->st_gid, NULL, false };
+    int err = needs_value && w->is_on_mount ? read_version(real, e) : 0;
+    if (err) {
+        return err;
+    }
+    if (e->is_directory) {
+        return read_children(w, real, path, depth);
+    }
+    return needs_value ? read_bytes(w, real, e) : 0;
+}
+
+static int read_entry(struct walk *w, const char *path, int depth)
+{
+    struct stat st;
+    char *real = xasprintf("%s%s", w->top, path);
+    int err = (depth == 0 ? stat(real, &st) : lstat(real, &st)) == 0 ? 0 : -errno;
+    if (!err) {
+        bool is_wrong_type = depth == 0 && !S_ISDIR(st.st_mode);
+        err = is_wrong_type ? -ENOTDIR : read_existing(w, real, path, &st, depth);
+    }
+    if (err && !w->culprit) {
+        w->culprit = xstrdup(real);
+    }
+    free(real);
+    return err;
+}
+
+/* A transaction changes the mzxid of each directory above the entries that it changes. */
+static int check_directories(const char *top, const struct dir_value *d)
+{
+    int err = 0;
+    for (size_t i = 0; i < d->count && !err; i++) {
+        const struct dir_entry *e = &d->entries[i];
+        if (e->is_directory && e->mzxid != 0) {
+            int64_t mzxid = 0;
+            char *real = xasprintf("%s%s", top, e->path);
+            err = files_read_number(real, "mzxid", &mzxid);
+            err = !err && mzxid != e->mzxid ? -ESTALE : err;
+            free(real);
+        }
+    }
+    return err;
+}
+
+int dir_store_read(const char *path, enum dir_store_scope scope, struct dir_value *out,
+                   char **culprit)
+{
+    struct walk w = { path, scope, files_check_mount(path) != -EMEDIUMTYPE, out, 0, NULL };
+    dir_value_clear(out);
+    int err = read_entry(&w, "", 0);
+    if (err == -ENOENT && out->count == 0) {
+        err = 0;
+    }
+    /* A transaction during the read can also cause an error, by changing the type of a name. */
+    int second_look = check_directories(path, out);
+    if (!err || second_look == -ESTALE) {
+        err = second_look;
+    }
+    dir_value_sort(out);
+    *culprit = w.culprit ? w.culprit : xstrdup(path);
+    return err == -ENOENT ? -ESTALE : err;
+}
+
+/* ---- reading ACLs ---------------------------------------------------------------------------- */
+
+struct acl_reads {
+    const char *top;
+    struct dir_entry **entries; /* each occurs once, so the threads share no entry */
+    size_t count;
+    atomic_size_t next;
+    atomic_int err;
+};
+
+static void *read_some_acls(void *arg)
+{
+    struct acl_reads *reads = arg;
+    for (size_t i; !reads->err && (i = reads->next++) < reads->count;) {
+        struct dir_entry *e = reads->entries[i];
+        struct protection found;
+        char *real = xasprintf("%s%s", reads->top, e->path);
+        int err = protect_read(real, &found);
+        if (err) {
+            reads->err = err;
+        } else {
+            e->protection = found;
+            e->protection.acl = xstrdup(found.acl); /* the buffer of the read is large */
+        }
+        free(found.acl);
+        free(real);
+    }
+    return NULL;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    return strcmp((*(struct dir_entry *const *)a)->path, (*(struct dir_entry *const *)b)->path);
+}
+
+/* Moves one pointer to each entry without an ACL to the front, and returns their number. */
+static size_t select_unread(struct dir_entry **entries, size_t count)
+{
+    size_t unread = 0;
+    qsort(entries, count, sizeof(struct dir_entry *), compare_entries);
+    for (size_t i = 0; i < count; i++) {
+        if (!entries[i]->protection.acl && (unread == 0 || entries[unread - 1] != entries[i])) {
+            entries[unread++] = entries[i];
+        }
+    }
+    return unread;
+}
+
+/* The calling thread reads too, so a thread that cannot be started costs only time. */
+int dir_store_read_acls(const char *path, struct dir_entry **entries, size_t count)
+{
+    struct acl_reads reads = { path, entries, select_unread(entries, count), 0, 0 };
+    pthread_t threads[READERS_MAX];
+    pthread_attr_t attributes;
+    sigset_t all;
+    sigset_t before;
+    size_t started = 0;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, READER_STACK_BYTES);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    while (started < READERS_MAX && started + 1 < reads.count &&
+           pthread_create(&threads[started], &attributes, read_some_acls, &reads) == 0) {
+        started++;
+    }
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
+    read_some_acls(&reads);
+    while (started > 0) {
+        pthread_join(threads[--started], NULL);
+    }
+    return reads.err == -ENOENT ? -ESTALE : reads.err;
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+int dir_store_read_limit(const char *path, size_t *bytes_max)
+{
+    int64_t limit = 0;
+    int err = files_read_number(path, "maxData", &limit);
+    *bytes_max = (size_t)limit;
+    return err == -ENODATA ? -CTL_ENOUPDATE : err;
+}
+
+/* Returns what an error of .zk/update means to a publisher, who has just read the directory.
+ * ENOTEMPTY is no conflict, because a hidden lock queue would cause it at every attempt. */
+static int translate_refusal(int err)
+{
+    switch (-err) {
+    case EEXIST:
+    case ENOENT:
+        return -ESTALE;
+    case EFBIG:
+        return -CTL_EREQUEST;
+    case EINVAL:
+        return -CTL_ENAME;
+    default:
+        return err;
+    }
+}
+
+static int send_list(const char *dir, const struct dir_update *u)
+{
+    struct buf list = BUF_EMPTY;
+    dir_update_format(u, &list);
+    int fd = files_open_control(dir, NULL, "update", O_WRONLY);
+    int err = fd < 0 ? fd : files_write_and_sync(fd, &list);
+    files_close(fd);
+    buf_fini(&list);
+    return translate_refusal(err);
+}
+
+int dir_store_update(const char *path, const struct dir_value *from, const struct dir_value *to)
+{
+    struct dir_update u = { .from = from, .to = to, .creator = { geteuid(), getegid() } };
+    if (from->count > 0 && to->count > 0) {
+        return send_list(path, &u);
+    }
+    u.name = files_base_name(path);
+    if (has_control_character(u.name)) {
+        return -CTL_ENAME;
+    }
+    struct stat st;
+    char *parent = files_parent(path);
+    int err = files_make_directory(parent);
+    if (!err && stat(parent, &st) != 0) {
+        err = -errno;
+    } else if (!err) {
+        u.parent = (struct protection){ .mode = st.st_mode, .group = st.st_gid };
+        err = send_list(parent, &u);
+    }
+    free(parent);
+    return err;
+}
+
+int dir_store_remove(const char *path)
+{
+    struct dir_value names = { 0 };
+    char *culprit;
+    int err = dir_store_read(path, DIR_STORE_NAMES, &names, &culprit);
+    if (!err && names.count > 0) {
+        err = dir_store_update(path, &names, &(struct dir_value){ 0 });
+    }
+    free(culprit);
+    dir_value_clear(&names);
+    return err;
+}

@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/publish/directory.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/xalloc.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+#include "ctl/base/say.h"
+#include "ctl/publish/dir_store.h"
+#include "ctl/publish/store.h"
+
+enum { INPUT_READS_MAX = 20 };
+
+void directory_fini(struct directory *d)
+{
+    dir_value_clear(&d->source);
+    dir_value_clear(&d->current);
+    dir_value_clear(&d->removed);
+}
+
+static int report(const char *verb, const char *path, int err)
+{
+    err = files_name_outage(path, err);
+    if (err && err != -ESTALE) {
+        say_cannot(verb, path, err);
+    }
+    return err;
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+static int read_directory(const char *path, enum dir_store_scope scope, struct dir_value *out)
+{
+    char *culprit;
+    int err = dir_store_read(path, scope, out, &culprit);
+    err = report("read", culprit, err);
+    free(culprit);
+    return err;
+}
+
+int directory_read_input(const char *path, struct dir_value *entries, struct file_value *out)
+{
+    if (files_check_mount(path) == 0) {
+        (void)place_sync(path); /* a mount without a server still has its cache */
+    }
+    int err = -ESTALE;
+    for (int i = 0; i < INPUT_READS_MAX && err == -ESTALE; i++) {
+        err = read_directory(path, DIR_STORE_VALUE, entries);
+    }
+    dir_value_encode(entries, out);
+    return err == -ESTALE ? report("read", path, -CTL_ECHANGING) : err;
+}
+
+int directory_load(struct directory *d, struct file_value *out)
+{
+    int err = read_directory(d->place->path, DIR_STORE_VALUE, &d->current);
+    dir_value_encode(&d->current, out);
+    return err;
+}
+
+/* The limit applies to the whole source, although an update sends only the changed files. Otherwise
+ * a directory could grow until it can no longer be published anywhere else, or be restored. */
+int directory_check_source(struct directory *d)
+{
+    int err = dir_store_read_limit(d->place->existing, &d->bytes_max);
+    size_t bytes =
+        dir_update_estimate_bytes(&(struct dir_value){ 0 }, &d->source, strlen(d->place->znode));
+    if (!err && bytes > d->bytes_max) {
+        err = -CTL_EREQUEST;
+    }
+    if (!err && d->mode >= 0) {
+        char *probe = xasprintf("%s/zkfsctl", d->place->existing);
+        err = store_ignores_modes(probe) ? -CTL_ENOMODES : 0;
+        free(probe);
+    }
+    if (err) {
+        say_cannot("publish to", d->place->path, err);
+    }
+    return err;
+}
+
+/* ---- choosing the protection of new entries -------------------------------------------------- */
+
+/* An entry of a decoded value has no mode until its protection is chosen. */
+static bool is_chosen(const struct dir_entry *e)
+{
+    return e->protection.mode != 0;
+}
+
+static bool is_complete(const struct dir_value *target)
+{
+    for (size_t i = 0; i < target->count; i++) {
+        if (!is_chosen(&target->entries[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Reads the ACLs of these entries of the directory at path, and fails if one is masked. */
+static int read_acls(const char *path, struct dir_entry **entries, size_t count)
+{
+    int err = report("read the ACLs in", path, dir_store_read_acls(path, entries, count));
+    for (size_t i = 0; i < count && !err; i++) {
+        if (protection_is_masked(&entries[i]->protection)) {
+            say("cannot copy the ACL of %s%s: the server masks the digests, because this mount "
+                "lacks the permission 'a'",
+                path, entries[i]->path);
+            err = -EACCES;
+        }
+    }
+    return err;
+}
+
+static void adopt(struct dir_entry *e, const struct dir_entry *model)
+{
+    e->protection = model->protection;
+    e->protection.acl = xstrdup(model->protection.acl);
+}
+
+/* Gives each undecided entry of the target the protection of its namesake in the model, which is
+ * the directory at path. */
+static int choose_from(struct dir_value *target, struct dir_value *model, const char *path)
+{
+    struct dir_entry **namesakes = xcalloc(target->count, sizeof(struct dir_entry *));
+    size_t count = 0;
+    for (size_t i = 0; i < target->count; i++) {
+        namesakes[count] = dir_value_find(model, &target->entries[i]);
+        count += namesakes[count] && !is_chosen(&target->entries[i]);
+    }
+    int err = read_acls(path, namesakes, count);
+    for (size_t i = 0; i < target->count && !err; i++) {
+        const struct dir_entry *namesake = dir_value_find(model, &target->entries[i]);
+        if (namesake && !is_chosen(&target->entries[i])) {
+            adopt(&target->entries[i], namesake);
+        }
+    }
+    free(namesakes);
+    return err;
+}
+
+static void choose_from_removed(const struct directory *d, struct dir_value *target)
+{
+    for (size_t i = 0; i < target->count; i++) {
+        const struct dir_entry *namesake = dir_value_find(&d->removed, &target->entries[i]);
+        if (namesake && !is_chosen(&target->entries[i])) {
+            adopt(&target->entries[i], namesake);
+        }
+    }
+}
+
+/* A copy that the round has yet to write can only be the leftover of an interrupted round. */
+static bool has_copy(const struct publish_round *round, const struct history_entry *e)
+{
+    for (int i = 0; i < round->new_count; i++) {
+        if (round->new_copies[i].number == e->number) {
+            return false;
+        }
+    }
+    return e->state != HISTORY_DROPPED && !history_log_is_expired(&round->log, e->number);
+}
+
+static int choose_from_history(const struct directory *d, const struct publish_round *round,
+                               struct dir_value *target)
+{
+    struct dir_value copy = { 0 };
+    int err = 0;
+    for (size_t i = round->log.count; i-- > 0 && !err && !is_complete(target);) {
+        if (has_copy(round, &round->log.entries[i])) {
+            char *culprit;
+            char *path = xasprintf("%s/%" PRId64, d->history->path, round->log.entries[i].number);
+            err = dir_store_read(path, DIR_STORE_NAMES, &copy, &culprit);
+            if (err == -EACCES || err == -ENOTDIR) {
+                err = 0; /* another publisher's copy can be private, and then shows as a file */
+            } else {
+                err = err ? report("read", culprit, err) : choose_from(target, &copy, path);
+            }
+            free(culprit);
+            free(path);
+        }
+    }
+    dir_value_clear(&copy);
+    return err;
+}
+
+/* Reads the ACL of each published directory that gets an undecided entry. */
+static int read_parents(const struct directory *d, struct dir_value *live,
+                        const struct dir_value *target)
+{
+    struct dir_entry **parents = xcalloc(target->count, sizeof(struct dir_entry *));
+    size_t count = 0;
+    for (size_t i = 0; i < target->count; i++) {
+        parents[count] = dir_value_find_parent(live, &target->entries[i]);
+        count += parents[count] && !is_chosen(&target->entries[i]);
+    }
+    int err = read_acls(d->place->path, parents, count);
+    free(parents);
+    return err;
+}
+
+/* An entry that the source lacks has lost every record of its protection, so it becomes private. */
+static void choose_from_source(const struct directory *d, const struct dir_value *live,
+                               const struct dir_value *target, struct dir_entry *e)
+{
+    const struct dir_entry *source = dir_value_find(&d->source, e);
+    const struct dir_entry *parent = dir_value_find_parent(live, e);
+    if (!parent) {
+        parent = dir_value_find_parent(target, e);
+    }
+    e->protection.mode = source ? source->protection.mode : S_IRUSR | S_IWUSR;
+    e->protection.user = DIR_UPDATE_NO_USER;
+    if (parent && parent->protection.acl) {
+        e->protection.acl = protection_copy_grants(parent->protection.acl);
+    }
+}
+
+/* Applies --mode and the mount's acl= to an entry that the source brings into the directory. */
+static void apply_options(const struct directory *d, struct dir_entry *e)
+{
+    if (d->mode >= 0) {
+        mode_t mode = (mode_t)d->mode;
+        e->protection.mode = e->is_directory ? mode | (mode & 0444) >> 2 : mode;
+    }
+    if (e->protection.acl && protection_is_open(&e->protection)) {
+        free(e->protection.acl);
+        e->protection.acl = NULL;
+    }
+}
+
+/* Chooses the protection of the target's undecided entries, which the live version lacks. */
+static int choose_for_new(const struct directory *d, const struct publish_round *round,
+                          struct dir_value *live, struct dir_value *target)
+{
+    choose_from_removed(d, target);
+    int err = choose_from_history(d, round, target);
+    if (!err) {
+        err = read_parents(d, live, target);
+    }
+    for (size_t i = 0; i < target->count && !err; i++) {
+        struct dir_entry *e = &target->entries[i];
+        if (!is_chosen(e)) {
+            choose_from_source(d, live, target, e);
+        }
+        if (!dir_value_find(live, e) && dir_value_find(&d->source, e)) {
+            apply_options(d, e);
+        }
+    }
+    return err;
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+int directory_prepare_restore(struct directory *d)
+{
+    struct dir_entry **lost = xcalloc(d->current.count, sizeof(struct dir_entry *));
+    size_t count = 0;
+    for (size_t i = 0; i < d->current.count; i++) {
+        lost[count] = &d->current.entries[i];
+        count += dir_value_find(&d->source, lost[count]) == NULL;
+    }
+    int err = read_acls(d->place->path, lost, count);
+    free(lost);
+    if (!err && dir_update_estimate_bytes(&d->source, &d->current, strlen(d->place->znode)) >
+                    d->bytes_max) {
+        say("the previous version of %s would not fit one request, so a failed rollout could not "
+            "be taken back; publish without --group",
+            d->place->path);
+        err = -CTL_EREQUEST;
+    }
+    dir_value_clear(&d->removed);
+    for (size_t i = 0; i < d->current.count && !err; i++) {
+        const struct dir_entry *e = &d->current.entries[i];
+        if (!dir_value_find(&d->source, e)) {
+            adopt(dir_value_add(&d->removed, e->path, e->is_directory), e);
+        }
+    }
+    return err;
+}
+
+int directory_store(struct directory *d, const struct publish_round *round,
+                    const struct file_value *value)
+{
+    struct dir_value target = { 0 };
+    dir_value_decode(value, &target);
+    for (size_t i = 0; i < target.count; i++) {
+        /* An entry that stays needs no protection from the list. */
+        const struct dir_entry *stays = dir_value_find(&d->current, &target.entries[i]);
+        target.entries[i].protection.mode = stays ? stays->protection.mode : 0;
+    }
+    int err = choose_for_new(d, round, &d->current, &target);
+    if (!err) {
+        err = report(d->current.count > 0 ? "write" : "create", d->place->path,
+                     dir_store_update(d->place->path, &d->current, &target));
+    }
+    dir_value_clear(&target);
+    return err;
+}
+
+/* The names are read again, because the round may have changed the directory since its load. */
+int directory_write_copy(const struct directory *d, const struct publish_round *round,
+                         const struct file_value *value, const char *path)
+{
+    struct dir_value live = { 0 };
+    struct dir_value target = { 0 };
+    dir_value_decode(value, &target);
+    int err = read_directory(d->place->path, DIR_STORE_NAMES, &live);
+    if (!err) {
+        err = choose_from(&target, &live, d->place->path);
+    }
+    if (!err) {
+        err = choose_for_new(d, round, &live, &target);
+    }
+    if (!err) {
+        err = report("copy the value to", path,
+                     dir_store_update(path, &(struct dir_value){ 0 }, &target));
+    }
+    dir_value_clear(&live);
+    dir_value_clear(&target);
+    return err;
+}
+
+void directory_warn_if_exposed(const struct directory *d)
+{
+    for (size_t i = 0; i < d->source.count && (d->mode >= 0 || say_has_terminal()); i++) {
+        const struct dir_entry *e = &d->source.entries[i];
+        bool is_new = !dir_value_find(&d->current, e);
+        struct stat st;
+        char *path = xasprintf("%s%s", d->place->path, e->path);
+        mode_t mode = !e->is_directory && stat(path, &st) == 0 ? st.st_mode & 0777 : 0;
+        if (d->mode >= 0 && !is_new && protection_is_more_readable(mode, (mode_t)d->mode)) {
+            say("warning: %s exists and keeps its mode %03o, because --mode applies only to a new "
+                "file; use chmod to restrict it",
+                path, (unsigned)mode);
+        } else if (d->mode < 0 && is_new && protection_is_more_readable(mode, e->protection.mode)) {
+            say("warning: the new file %s has mode %03o, although its source has mode %03o; to "
+                "keep a new file private, give --mode on a mount with -o posix",
+                path, (unsigned)mode, (unsigned)(e->protection.mode & 0777));
+        }
+        free(path);
+    }
+}

@@ -1,0 +1,180 @@
+# SPDX-License-Identifier: Apache-2.0
+"""zkfsctl publish with a directory as its source."""
+import itertools
+import os
+import shutil
+
+import pytest
+from kazoo.security import make_acl
+
+from harness import rawzk
+from harness.bench import BROKEN_LINE
+from harness.ctl import ZKFSCTL
+from harness.lockstep import LockstepRelay
+from harness.publishing import entries_of, states_of, words_of
+from harness.waiting import TIMEOUT
+
+LOCAL = [make_acl("ip", "127.0.0.1", all=True)]
+REFUSED_UPDATE = "an update was refused"
+
+
+def make(bench, name, files):
+    """Makes a local directory. The value None stands for an empty subdirectory."""
+    top = bench.path(name)
+    top.mkdir()
+    for path, data in files.items():
+        (top / path).parent.mkdir(parents=True, exist_ok=True)
+        if data is None:
+            (top / path).mkdir()
+        else:
+            (top / path).write_bytes(data)
+    return top
+
+
+def znodes_of(zk, top, path=""):
+    """Returns {path: (data, stat)} for the znodes below top."""
+    found = {}
+    for name in set(zk.get_children(top + path or "/")) - {"zookeeper"}:
+        found |= {f"{path}/{name}"[1:]: zk.get(f"{top}{path}/{name}"), **znodes_of(zk, top, f"{path}/{name}")}
+    return found
+
+
+def files_of(zk, top="/conf"):
+    return {path: data for path, (data, stat) in znodes_of(zk, top).items() if stat.numChildren == 0}
+
+
+def follow(ctl, mount):
+    """Starts a follower that rejects each version with a file named bad."""
+    common = [mount / "conf", "--group", mount / "rollout", "--timeout", TIMEOUT]
+    ctl.start("follow", *common, "--to", "etc", "--name", "h", "--settle", 0, "--debounce", 0, "--check", '! test -e "$ZKFS_FILE/bad"')
+    assert ctl.run("wait", *common, "--hosts", 1).returncode == 0
+
+
+@pytest.mark.apache_ci
+def test_versions_replace_each_other_in_place_and_the_history_undoes_them(bench, ctl, mount, zk):
+    one = {"same": b"s", "main": b"1", "gone": b"", "kind/file": b"\0\n", "a b~": b"x", "empty.d": None}
+    two = {"same": b"s", "main": b"2", "kind": b"now a file", "a b~/below": b"x"}
+    assert ctl.run(*words_of(mount, make(bench, "one", one)), "--base", "/dev/null").returncode == 0 and files_of(zk) == one
+    before = znodes_of(zk, "/conf")
+    assert ctl.run(*words_of(mount, make(bench, "two", two)), "--base", "one", "--author", "ann").returncode == 0
+    after = znodes_of(zk, "/conf")
+    assert files_of(zk) == two and after["same"] == before["same"] and after["main"][1].czxid == before["main"][1].czxid
+    assert len({stat.mzxid for path, (_, stat) in after.items() if path != "same"}) == 1
+    zk.set("/conf/main", b"edited")
+    assert ctl.run(*words_of(mount, "one"), "--base", "two").returncode == 76
+    assert ctl.run(*words_of(mount, mount / "history/1"), "--keep", 2).returncode == 0 and files_of(zk) == one
+    assert states_of(zk) == ["stored", "stored", "found", "stored"] and entries_of(zk)[1][2].startswith("ann@")
+    assert sorted(zk.get_children("/history")) == ["3", "4", "log"] and files_of(zk, "/history/3") == two | {"main": b"edited"}
+
+
+def test_bad_input_changes_nothing(bench, ctl, mount, zk):
+    bench.expect_log(REFUSED_UPDATE)
+    assert ctl.run(*words_of(mount, make(bench, "good", {"a": b"1"}))).returncode == 0
+    make(bench, "empty", {})
+    make(bench, "large", {"a": bytes(600000), "b": bytes(600000)})
+    make(bench, "newline", {"a\ndelete any b": b""})
+    make(bench, "reserved", {".zk": b""})
+    (make(bench, "link", {}) / "a").symlink_to("../good/a")
+    bench.path("alias").symlink_to("mnt/conf")
+    zk.create("/members/one", ephemeral=True, makepath=True)
+    zk.create("/data", b"data")
+    for path in "/data/a", "/huge/b", "/huge/c":
+        zk.create(path, bytes(600000), makepath=True)
+
+    def versions():
+        return {path: stat.mzxid for path, (_, stat) in znodes_of(zk, "").items()}
+
+    before = versions()
+    for words, status, cause in (
+        ("empty mnt/conf", 1, "is empty"),
+        ("large mnt/conf --history mnt/history", 69, "does not fit one"),
+        ("newline mnt/conf", 69, "does not allow one of the names"),
+        ("reserved mnt/new/conf --history mnt/new/history", 69, "does not allow one of the names"),
+        ("reserved mnt/conf --history mnt/history", 69, "does not allow one of the names"),
+        ("link mnt/conf", 69, "link/a: it is a symbolic link"),
+        ("good mnt/members", 69, "members/one: it is an ephemeral"),
+        ("good mnt/data", 69, "holds data"),
+        ("good mnt/huge --group mnt/rollout --hosts 1", 69, "could not be taken back"),
+        ("good mnt/conf/a", 69, "cannot replace the file"),
+        ("good mnt/conf --base good/a", 69, "Not a directory"),
+        ("good mnt/conf --group alias/rollout", 2, "outside the published directory"),
+        ("good mnt/conf --history mnt/conf/history", 2, "of its own"),
+        ("good mnt/new --mode 600", 69, "does not store modes"),
+        ("good mnt/new --base good", 76, "differs from the base"),
+    ):
+        done = ctl.run("publish", *words.split())
+        assert done.returncode == status and cause in done.stderr, (words, done.stderr)
+        assert versions() == before, words
+
+
+def test_change_that_the_publisher_has_not_seen_is_kept(bench, ctl, new_mount, tap, zk):
+    mount = new_mount(hosts=tap.hosts)
+    assert ctl.run("publish", make(bench, "one", {"a": b"1", "b": b"1"}), mount / "conf").returncode == 0
+    reads = itertools.count()  # the mount reads the new name only when it has the whole list
+    tap.on_request = lambda asked: asked == (rawzk.GET_ACL, "/conf/c") and next(reads) == 0 and zk.set("/conf/b", b"theirs")
+    assert ctl.run("publish", make(bench, "two", {"a": b"2", "b": b"1", "c": b""}), mount / "conf", "--base", "one").returncode == 76
+    assert files_of(zk) == {"a": b"1", "b": b"theirs"}
+
+
+@pytest.mark.parametrize("before", [False, True], ids=["reply", "request"])
+def test_lost_transaction_is_stored_once(bench, ctl, new_mount, tap, zk, before):
+    bench.expect_log(BROKEN_LINE, "the outcome of an update is unknown")
+    mount = new_mount(hosts=tap.hosts)
+    assert ctl.run("publish", make(bench, "one", {"a": b"1"}), mount / "conf").returncode == 0
+    losses = []
+    tap.on_request = lambda asked: asked == (rawzk.GET_ACL, "/conf/b") and not losses and losses.append(tap.lose_answer(rawzk.MULTI, before=before))
+    done = ctl.run("publish", make(bench, "two", {"a": b"2", "b": b"2"}), mount / "conf", "--base", "one")
+    assert done.returncode == 0 and "Input/output error" in done.stderr
+    assert files_of(zk) == {"a": b"2", "b": b"2"} and zk.exists("/conf/a").version == 1
+
+
+@pytest.mark.parametrize("has_history", [False, True], ids=["plain", "history"])
+@pytest.mark.parametrize("options", [["posix"], ["strict"]], ids=str)
+def test_restored_key_and_its_copies_keep_the_acl_owner_and_mode(bench, ctl, new_mount, zk, options, has_history):
+    zk.create("/conf", None)
+    zk.create("/conf/cert", b"cert")
+    zk.create("/conf/key", b"key", acl=LOCAL)
+    owner = new_mount("owner", options=["posix"])
+    os.chown(owner / "conf/key", 1234, 5678)
+    os.chmod(owner / "conf/key", 0o640)
+    wanted = zk.get_acls("/conf/key")[0]
+    mount = new_mount(options=options)
+    follow(ctl, owner)
+    history = ["--history", mount / "history"] * has_history
+    done = ctl.run("publish", make(bench, "new", {"cert": b"new", "bad": b""}), mount / "conf", "--group", mount / "rollout", *history)
+    assert done.returncode == 1 and files_of(zk) == {"cert": b"cert", "key": b"key"}, done.stderr
+    for top in ["conf", *["history/1", "history/3"] * has_history]:
+        assert zk.get_acls(f"/{top}/key")[0] == wanted, top
+
+
+def test_new_entries_get_the_mode_of_their_source_and_the_acl_of_their_directory(bench, ctl, new_mount, zk):
+    mount = new_mount(options=["posix", "allow_other", "umask=000"])
+    zk.create("/conf", None, acl=LOCAL)
+    zk.create("/conf/old", b"0")
+    bench.folder.parent.chmod(0o755)
+    as_user = ["setpriv", "--reuid=1234", "--regid=99", "--clear-groups", shutil.copy(ZKFSCTL, bench.path("program"))]
+    source = make(bench, "source", {"old": b"1", "sub/key": b"1"})
+    bench.run(["chown", "-R", "1234", source])
+    (source / "sub/key").chmod(0o600)
+    bench.run([*as_user, *words_of(mount, source)])
+    (source / "more").mkdir()
+    (source / "more/file").touch()
+    assert "conf/old exists and keeps its mode" in bench.run([*as_user, *words_of(mount, source), "--mode", 640]).stderr
+    for top in "conf", "history/3":
+        assert [(mount / top / name).stat().st_mode & 0o777 for name in ("sub/key", "more", "more/file")] == [0o600, 0o750, 0o640]
+        assert all(zk.get_acls(f"/{top}/{name}")[0][0] == LOCAL[0] for name in ("sub", "sub/key", "more/file"))
+
+
+def test_round_trips_do_not_grow_with_the_files(bench, ctl, new_mount, server, zk):
+    trips = {}
+    for count in 10, 200:
+        multi = zk.transaction()
+        for path in f"/{count}", *(f"/{count}/f{n}" for n in range(count)):
+            multi.create(path, b"old" if "f" in path else b"")
+        multi.commit()
+        source = make(bench, f"new{count}", {f"f{n}": b"new" for n in range(count)})
+        with LockstepRelay(server) as relay:
+            mount = new_mount(f"mnt{count}", hosts=relay.hosts)
+            trips[count] = relay.measure(lambda: bench.run([ZKFSCTL, "publish", source, mount / str(count)])).round_trips
+            mount.unmount()
+    assert trips[200] < 3 * trips[10], trips
