@@ -6,7 +6,8 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
-                                                    fleet sizing follow rollout publish locks secured shells tree ensembles outages;
+                                                    fleet sizing follow rollout publish directories locks secured shells tree
+                                                    ensembles outages;
                                                     all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
@@ -24,6 +25,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "e2e"))
 import apache
 from capacity import bench_capacity
 from crowds import bench_crowds
+from directories import bench_directories
 from ensembles import bench_ensembles
 from fleet import bench_fleet
 from follow import bench_follow
@@ -103,6 +105,7 @@ PARTS = {
     "follow": bench_follow,
     "rollout": bench_rollout,
     "publish": bench_publish,
+    "directories": bench_directories,
     "locks": bench_locks,
     "secured": bench_secured,
     "shells": bench_shells,

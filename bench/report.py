@@ -5,6 +5,7 @@ import statistics
 import matplotlib
 
 import apache
+from directories import describe_directories
 from follow import describe_follow
 from large_value import describe_large_value
 from large_writes import describe_large_writes
@@ -273,6 +274,7 @@ SECTIONS = [
     ("follow", "From a save to the reload", describe_follow),
     ("rollout", "What a rollout costs", describe_rollout),
     ("publish", "What publishing costs", describe_publish),
+    ("directories", "Publishing a directory", describe_directories),
     ("locks", "Locks", describe_locks),
     ("secured", "What TLS and SASL cost a client", describe_secured),
     ("shells", "zkcli and zkCli.sh", describe_shells),
