@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Only the server knows which entries match a session: its address, its logins, and whether it is the super user. */
+/* Finds out what an ACL permits this session by sending a trial request. Only the server knows
+ * which ACL entries match a session, because that depends on the session's address, on its logins,
+ * and on whether it is the super user. */
 #include <stdlib.h>
 
 #include "cli/import.h"
@@ -37,10 +39,13 @@ static void ask(struct client *c, const char *path, struct vec acl, struct probe
     char *child = xasprintf("%s/x", path);
     const struct import_op ops[COUNT] = {
         { IMPORT_CREATE, slice_of_str(path), SLICE_NULL, acl, 0 },
-        { IMPORT_CHECK, slice_of_str(path), .number = 0 }, /* needs the read permission */
+        /* This check succeeds only if the ACL gives the session the read permission. */
+        { IMPORT_CHECK, slice_of_str(path), .number = 0 },
         { IMPORT_CREATE, slice_of_str(child), SLICE_NULL, acl, 0 },
         { IMPORT_DELETE, slice_of_str(child), .number = 0 },
-        { IMPORT_CHECK, slice_of_str(path), .number = 1 }, /* fails */
+        /* This check always fails, because the new znode has version 0, so the multi changes
+         * nothing. */
+        { IMPORT_CHECK, slice_of_str(path), .number = 1 },
     };
     struct buf encoded = BUF_EMPTY;
     for (size_t i = 0; i < COUNT; i++) {

@@ -8,10 +8,10 @@
 #define TOO_OLD(version)                                                                           \
     "the server is too old for this command, which needs ZooKeeper " version " or later"
 
-/* The first that fits counts. */
+/* advice_find returns the first entry that matches both the error code and the command. */
 static const struct {
     int rc;
-    const char *command; /* NULL: any */
+    const char *command; /* NULL matches every command */
     const char *text;
 } advices[] = {
     { ZNONODE, "create", "create the parent znode first, or pass -p" },

@@ -2,10 +2,12 @@
 #ifndef CLI_ADVICE_H
 #define CLI_ADVICE_H
 
-/* What to do after a request that has failed, where zkCli's words do not tell. Constant data. Pure. */
+/* Provides hints on what the user can do after a failed request, for errors whose zkCli message
+ * does not explain the remedy. This module is pure (it does no I/O). */
 
-/* Returns one line without its end; rc: one of libzookeeper's, from a server that has answered; command: what was
- * typed. NULL: the error says all there is to say. */
+/* Returns a one-line hint as a constant string without a newline, or NULL if the error needs no
+ * hint. rc is the libzookeeper error code of a request to a server that was reachable, and command
+ * is the name of the command that the user typed. */
 const char *advice_find(int rc, const char *command);
 
 #endif

@@ -8,7 +8,7 @@
 #include "common/proto/opcode.h"
 
 struct noted_event {
-    struct queue_item item; /* first */
+    struct queue_item item; /* must be the first member */
     int64_t zxid;
     int type;
     char *path; /* owned */
@@ -20,7 +20,7 @@ int event_zxids_init(struct event_zxids *z)
     return thread_queue_init(&z->noted);
 }
 
-/* Of those that have come, the ones that are not in the chain yet are put at its end. */
+/* Moves the newly received events from the thread queue to the end of the main thread's list. */
 static void take_noted(struct event_zxids *z)
 {
     struct queue_item **end = &z->oldest;
@@ -48,13 +48,14 @@ void event_zxids_fini(struct event_zxids *z)
     reply_headers_reset(&z->answers);
 }
 
-/* ---- on libzookeeper's thread ---------------------------------------------------------------- */
+/* ---- called on libzookeeper's thread --------------------------------------------------------- */
 
 void event_zxids_receive(struct event_zxids *z, const void *data, size_t len)
 {
     struct reply_header_fields head;
     if (len == 0) {
-        reply_headers_reset(&z->answers); /* the next connection begins with a new one */
+        /* The connection has closed, so reset the parser for the next connection. */
+        reply_headers_reset(&z->answers);
     }
     for (const uint8_t *at = data; reply_headers_take(&z->answers, &at, &len, &head);) {
         if (head.path) {
@@ -67,7 +68,7 @@ void event_zxids_receive(struct event_zxids *z, const void *data, size_t len)
     }
 }
 
-/* ---- on the main thread ---------------------------------------------------------------------- */
+/* ---- called on the main thread --------------------------------------------------------------- */
 
 static bool is_it(const struct noted_event *e, int type, const char *chroot, const char *path)
 {

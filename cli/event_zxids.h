@@ -3,10 +3,11 @@
 #define CLI_EVENT_ZXIDS_H
 
 /*
- * The zxids of the changes that watches tell of. They stand in the headers of the events, which libzookeeper throws away, so
- * that what it receives is looked at on its way:
+ * Finds the zxid of the change that triggered a watch event. The server sends that zxid in the
+ * event's header, but libzookeeper discards it. This module therefore parses the received bytes
+ * before libzookeeper does, and queues the zxids until the main thread prints the events:
  *
- *      transport --event_zxids_receive--> noted --event_zxids_take--> whoever prints the event
+ *      transport --event_zxids_receive--> queue --event_zxids_take--> main thread
  *          +---------> libzookeeper --> on_watch, later
  */
 #include <stdint.h>
@@ -15,20 +16,24 @@
 #include "client/reply_headers.h"
 
 struct event_zxids {
-    struct reply_headers answers; /* libzookeeper's thread */
-    struct thread_queue noted;  /* struct noted_event */
-    struct queue_item *oldest;  /* main thread: taken from there; a chain */
+    struct reply_headers answers; /* the parser, used only on libzookeeper's thread */
+    struct thread_queue noted;    /* passes each struct noted_event to the main thread */
+    /* The head of a list of the events that the main thread has popped from the queue but not yet
+     * consumed. Only the main thread uses this list. */
+    struct queue_item *oldest;
 };
 
-/* 0 or -errno. */
+/* Initializes z. Returns 0 or -errno. */
 int event_zxids_init(struct event_zxids *z);
-/* libzookeeper's thread is gone. */
+/* Frees the resources of z. Call this only after libzookeeper's thread has exited. */
 void event_zxids_fini(struct event_zxids *z);
 
-/* Takes what transport_plan.on_received hears. */
+/* Parses bytes received from the server, and queues the zxid of each watch event in them. Call this
+ * from the transport_plan.on_received callback, with that callback's data and len. */
 void event_zxids_receive(struct event_zxids *z, const void *data, size_t len);
-/* Returns the zxid of the next such event, whose path is chroot and path, and forgets those before it. EVENT_ZXID_UNKNOWN: the
- * server has not told it. */
+/* Returns the zxid of the oldest queued event that has this type and this path, which is relative
+ * to chroot. Removes that event and all older events from the queue. Returns EVENT_ZXID_UNKNOWN if
+ * the server has sent no zxid for such an event. */
 int64_t event_zxids_take(struct event_zxids *z, int type, const char *chroot, const char *path);
 
 #endif

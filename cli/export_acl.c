@@ -8,7 +8,8 @@
 #include "common/proto/opcode.h"
 #include "common/xalloc.h"
 
-/* Digest ids. Servers mask what follows the colon. */
+/* The digest ids of the entries that mark an ACL as temporary. They end in ":x" so that they stay
+ * the same when a server masks the part after the colon. */
 static const char *const mark_ids
     [] = { [IMPORT_MARK_CREATED] = "zkcli-import:x", [IMPORT_MARK_UPDATED] = "zkcli-overwrite:x" };
 
@@ -29,7 +30,8 @@ static struct acl make_entry(int32_t perms, const char *scheme, const char *id)
     return (struct acl){ perms, slice_of_str(scheme), slice_of_str(id) };
 }
 
-/* The state is METADATA_NONE for other entries. */
+/* Parses the POSIX metadata in an ACL entry. The state of the result is METADATA_NONE if the entry
+ * is not a metadata entry. */
 static struct metadata parse_metadata(struct acl entry)
 {
     struct metadata m = { .state = METADATA_NONE };
@@ -173,7 +175,7 @@ bool export_acl_has_auth(struct vec acl)
     return false;
 }
 
-/* ---- during an import ------------------------------------------------------------------------ */
+/* ---- temporary ACLs for an import ------------------------------------------------------------ */
 
 struct metadata export_acl_find_metadata(struct vec acl)
 {
@@ -185,7 +187,8 @@ struct metadata export_acl_find_metadata(struct vec acl)
     return m;
 }
 
-/* Where owners or types differ, only root has access. */
+/* If the two ACLs differ in the file's owner, group or type, the appended metadata entry has mode 0
+ * and belongs to root, so that only root has access. */
 void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new)
 {
     if (export_acl_has_equal_metadata(old, new)) {

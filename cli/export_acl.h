@@ -2,51 +2,60 @@
 #ifndef CLI_EXPORT_ACL_H
 #define CLI_EXPORT_ACL_H
 
-/* The ACLs of exported znodes: building and comparing them, and those that a znode has during an import. Pure. */
+/* Builds and compares the ACLs of exported znodes, including the temporary ACLs that a znode has
+ * while it is being imported. This module is pure (it does no I/O). */
 #include "common/proto/metadata.h"
 #include "common/proto/records.h"
 
 struct acl_builder {
-    struct buf raw; /* the caller calls buf_fini */
+    struct buf raw; /* the encoded entries; the caller frees them with buf_fini */
     int32_t count;
 };
 
 void acl_builder_reset(struct acl_builder *b);
-/* Normalizes the entry as an export does. */
+/* Appends an entry to the ACL, after normalizing it with export_normalize_entry. */
 void acl_builder_add(struct acl_builder *b, struct acl entry);
-/* Adds the metadata entries of acl, or all others. */
+/* Appends some entries of acl: those that store POSIX metadata if is_metadata is true, and all
+ * other entries if it is false. */
 void acl_builder_add_all(struct acl_builder *b, struct vec acl, bool is_metadata);
-/* Valid until the builder changes. */
+/* Returns the ACL built so far. The result is valid until the builder changes. */
 struct vec acl_builder_vec(const struct acl_builder *b);
 
-/* Whether both have the same entries, in any order. A masked id equals each id of that user. */
+/* Returns true if both ACLs have the same entries, in any order. A digest id whose password hash
+ * the server has masked (user:x) matches every digest id of that user. */
 bool export_acl_is_equal(struct vec a, struct vec b);
-/* Whether b has every entry of a. */
+/* Returns true if the ACL b contains every entry of the ACL a. */
 bool export_acl_is_subset(struct vec a, struct vec b);
 bool export_acl_has_equal_metadata(struct vec a, struct vec b);
-/* The state is METADATA_NONE if the ACL has no metadata entry. */
+/* Returns the POSIX metadata that is stored in the ACL. The state of the result is METADATA_NONE if
+ * the ACL has no metadata entry. */
 struct metadata export_acl_find_metadata(struct vec acl);
-/* Whether world:anyone has all of perms. */
+/* Returns true if the ACL grants world:anyone all the permissions in perms. */
 bool export_acl_grants_world(struct vec acl, int32_t perms);
-/* Whether acl lets a client without a login read, by an entry that neither a nor b has. */
+/* Returns true if acl grants the read permission to unauthenticated clients (by a world or ip
+ * entry) to which neither the ACL a nor the ACL b grants it. */
 bool export_acl_adds_anonymous_reader(struct vec acl, struct vec a, struct vec b);
 bool export_acl_has_auth(struct vec acl);
 
-/* Adds entries that grant only what both ACLs do; perhaps none. Returns whether that is less than old grants. */
+/* Appends entries that grant only the permissions that both the old and the new ACL grant, which
+ * may be no entries at all. Returns true if these entries grant less than the old ACL does. */
 bool acl_builder_add_common_access(struct acl_builder *b, struct vec old, struct vec new);
-/* Adds a metadata entry that permits only what those of both ACLs do, unless neither has one. */
+/* Appends a POSIX metadata entry that permits only what the metadata of both the old and the new
+ * ACL permit. Appends nothing if neither ACL has a metadata entry. */
 void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new);
-/* Adds the entries of acl that grant every permission. */
+/* Appends each entry of acl that grants all permissions. */
 void acl_builder_add_owners(struct acl_builder *b, struct vec acl);
 
-/* An entry that grants nothing, and tells a later import that the ACL is temporary. */
+/* An import marks a temporary ACL with an extra entry that grants nothing. If the import is
+ * interrupted, this mark lets a later import recognize the ACL as temporary. */
 enum import_mark {
     IMPORT_MARK_NONE,
-    IMPORT_MARK_CREATED, /* the import has created the znode, and so its children too */
+    IMPORT_MARK_CREATED, /* the import created this znode, and therefore its children too */
     IMPORT_MARK_UPDATED,
 };
 
-/* Adds the mark, and every permission for the logins of the session. */
+/* Appends the two entries of a temporary ACL: one that grants all permissions to the session's
+ * logins, and one that marks the ACL as temporary. */
 void acl_builder_add_temporary(struct acl_builder *b, enum import_mark mark);
 enum import_mark export_acl_find_mark(struct vec acl);
 

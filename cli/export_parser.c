@@ -17,7 +17,7 @@ __attribute__((format(printf, 2, 3))) static bool fail(struct export_parser *p, 
     va_start(arguments, format);
     vsnprintf(p->error, sizeof(p->error), format, arguments);
     va_end(arguments);
-    /* It may quote the input. */
+    /* The message may quote the input, so replace every byte that is not printable ASCII. */
     for (char *at = p->error; *at; at++) {
         if ((unsigned char)*at < ' ' || (unsigned char)*at > '~') {
             *at = '?';
@@ -26,7 +26,7 @@ __attribute__((format(printf, 2, 3))) static bool fail(struct export_parser *p, 
     return false;
 }
 
-/* Null unless the value is a string. */
+/* Returns the bytes of a JSON string, or SLICE_NULL if the value is not a string. */
 static struct slice slice_of_json(const json_t *value)
 {
     return json_is_string(value) ? (struct slice){ (const uint8_t *)json_string_value(value),
@@ -42,7 +42,7 @@ static struct slice keep(struct buf *b, struct slice s)
     return (struct slice){ b->data, s.len };
 }
 
-/* keys ends with NULL. */
+/* Checks that the object has no keys other than those in the NULL-terminated array keys. */
 static bool check_keys(struct export_parser *p, json_t *object, const char *const *keys)
 {
     for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it)) {
@@ -80,7 +80,8 @@ static bool parse_end(struct export_parser *p, json_t *object)
            (p->path.len > 0 || fail(p, "the export has no znode"));
 }
 
-/* p->record is still the previous one. */
+/* Checks that path is in sort order, and that its parent is a readable znode earlier in the export.
+ * p->record must still hold the previous record. */
 static bool check_position(struct export_parser *p, struct slice path)
 {
     struct slice previous = p->record.znode.path;
@@ -134,7 +135,8 @@ static bool parse_data(struct export_parser *p, const json_t *data, const json_t
            fail(p, "\"data\" must be a string or null");
 }
 
-/* Not acl_reader's syntax, in which a comma or a space may end the entry. */
+/* Parses one "scheme:id:perms" string. This does not use acl_reader, because acl_reader may treat a
+ * comma or a space as the end of the entry. */
 static bool parse_acl_entry(struct export_parser *p, struct slice text)
 {
     const char *start = (const char *)text.data;
@@ -242,7 +244,8 @@ size_t export_count_tokens(const char *line, size_t len)
     return count;
 }
 
-/* What is wrong with a file that has this first line, if it is a known format; or NULL. */
+/* Checks whether the first line of a file reveals a known format other than an export, such as
+ * gzip. Returns an error message for that format, or NULL. */
 static const char *describe_other_format(const char *line, size_t len)
 {
     static const struct {
@@ -269,7 +272,7 @@ static const char *describe_other_format(const char *line, size_t len)
     return NULL;
 }
 
-/* The line is not blank, and not one JSON object. */
+/* Sets the error message for a line that is neither blank nor a single JSON object. */
 static void explain_syntax(struct export_parser *p, const char *line, size_t len,
                            const json_t *value, const json_error_t *error)
 {

@@ -3,18 +3,24 @@
 #define CLI_IMPORT_H
 
 /*
- * Makes a live subtree equal to a source (docs/dev/export.md). import_plan reads both to their ends and lists the
- * writes; only then import_apply sends them. So a refusal writes nothing, and a second run plans what the first has left.
+ * Imports a subtree: makes a target subtree on the servers equal to a source, which is an export
+ * file or another subtree (docs/dev/export.md).
+ *
+ * import_plan first reads the whole source and the whole target, and lists the necessary writes.
+ * Only then does import_apply send them. An import that is refused during planning therefore writes
+ * nothing, and a second run plans only the writes that an interrupted run did not apply.
  */
 #include "cli/export_acl.h"
 #include "cli/spool.h"
 #include "cli/subtree.h"
 #include "common/htable.h"
 
-/* The name of a child that exists only within a multi. */
+/* The name of a temporary child znode. The import creates and deletes it within one multi, so other
+ * clients never find it in the tree. */
 #define IMPORT_CHILD ".zkcli-import"
 
-/* What becomes of a znode that exists with other data or another ACL. */
+/* Selects what the import does with a znode that already exists but has different data or a
+ * different ACL. */
 enum import_existing {
     IMPORT_REFUSE,
     IMPORT_KEEP,
@@ -26,8 +32,10 @@ struct import_options {
     bool deletes;
     bool is_dry_run;
     bool skips_counters;
-    struct vec acl;    /* of created znodes, without metadata; without entries, the source's */
-    int32_t batch_max; /* operations in a multi */
+    /* The ACL for newly created znodes, without a POSIX metadata entry. If it is empty, each znode
+     * gets the ACL that it has in the source. */
+    struct vec acl;
+    int32_t batch_max; /* the maximum number of operations in one multi */
 };
 
 enum import_kind {
@@ -36,65 +44,81 @@ enum import_kind {
     IMPORT_DELETE,
     IMPORT_SET_ACL,
     IMPORT_CHECK,
-    IMPORT_COUNT, /* raises a sequence counter: creates and deletes a child, `number` times */
-    IMPORT_TOUCH, /* a set of the same data, which may fail: setACL fires no watch, and mounts must see a new mode */
+    /* Raises a znode's sequence counter by creating and deleting a child `number` times. */
+    IMPORT_COUNT,
+    /* Writes a znode's data again, unchanged, so that mounts notice its new file mode: setACL alone
+     * fires no watch. This write is allowed to fail. */
+    IMPORT_TOUCH,
 };
 
 struct import_op {
     enum import_kind kind;
-    struct slice path; /* absolute, with a NUL behind it */
+    struct slice path; /* the absolute path, followed by a NUL byte */
     struct slice data;
     struct vec acl;
-    int32_t number; /* the expected version */
+    int32_t number; /* the expected version; for IMPORT_COUNT, the increment of the counter */
 };
 
-/* A multi cannot contain setACL. */
+/* The phases of an import, in order. IMPORT_NARROW, which restricts ACLs before any data changes,
+ * is a phase of its own because a multi cannot contain a setACL. */
 enum import_phase { IMPORT_NARROW, IMPORT_CONTENT, IMPORT_COUNTERS, IMPORT_PHASES };
 
-/* Starts as all zeros. */
+/* The writes that an import will send, and counts for its summary. Initialize it to all zeros. */
 struct import_plan {
-    struct spool phase[IMPORT_PHASES]; /* of encoded struct import_op; empty in a dry run */
-    /* The final ACLs, by depth. They follow the phases, deepest first: a final ACL may hide a subtree from a second run. */
+    /* The encoded operations (struct import_op) of each phase. They stay empty in a dry run. */
+    struct spool phase[IMPORT_PHASES];
+    /* The operations that set the final ACLs, with one spool for each depth in the tree. They are
+     * sent after all other phases, deepest level first, because a final ACL may hide a subtree from
+     * a second run of the import. */
     struct spool *final_acls;
     size_t depth_count;
     size_t operations;
     size_t created;
     size_t updated;
     size_t deleted;
-    size_t kept;          /* differ from the source, and IMPORT_KEEP leaves them alone */
-    size_t finished;      /* by an interrupted import, and no longer readable */
-    size_t modes_removed; /* znodes that lose their metadata entry, because the source has none */
+    size_t kept; /* znodes that differ from the source, but that IMPORT_KEEP leaves unchanged */
+    /* Znodes that an earlier, interrupted import completed, and that this session can no longer
+     * read. */
+    size_t finished;
+    /* Znodes that lose their POSIX metadata entry, because the source znode has no such entry. */
+    size_t modes_removed;
 };
 
 void import_plan_fini(struct import_plan *plan);
 
 void import_op_encode(struct buf *out, const struct import_op *op);
 struct import_op import_op_decode(struct wire *w);
-/* Whether the value of this create fits only a setData, so that the znode is created with null data first. */
+/* Returns true if the value is too large for a create request but still fits in a setData request.
+ * The import then creates the znode with null data, and sets the value afterwards. */
 bool import_op_is_split(const struct client *c, const struct import_op *create);
 
-/* target is live. A dry run prints the changes instead of listing them in plan. */
+/* Compares source with target, which must be a subtree on the servers, and stores the necessary
+ * writes in plan. A dry run prints the changes instead of storing them. */
 enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
                             struct subtree *target, const struct import_options *options);
 enum cli_status import_apply(struct import_plan *plan, struct subtree_job *job, int32_t batch_max);
-/* Prints why a spool failed with this -errno. */
+/* Prints that the temporary file of a spool cannot be used, and returns CLI_FAILED. err is the
+ * cause, as -errno. */
 enum cli_status import_refuse_spool(struct subtree_job *job, int err);
 
-/* Sends count encoded operations, as a multi if there are several. */
+/* Sends the count operations that are encoded in ops. Several operations are sent as one multi. */
 struct answer *import_send(struct client *c, const struct buf *ops, int32_t count);
-/* The index of the operation that a has failed at. */
+/* Returns the index of the operation that failed, given the reply a to a request with count
+ * operations. Returns 0 if the reply does not identify an operation. */
 int32_t import_failed_index(const struct answer *a, int32_t count);
 
-/* Asks the server what an ACL permits this session, by a multi that always fails and so changes nothing. */
+/* An ACL probe finds out from the server what an ACL would permit this session. It sends a multi
+ * that always fails, and that therefore changes nothing. */
 struct acl_probe {
     struct client *client;
-    struct htable results; /* by ACL */
+    struct htable results; /* caches the result for each ACL that has been probed */
 };
 
 void acl_probe_init(struct acl_probe *probe, struct client *client);
 void acl_probe_fini(struct acl_probe *probe);
-/* path is missing, and its parent exists. Returns ZOK, or the error of creating path with this ACL. *may_fill: the session
- * could then read it, and create and delete its children. */
+/* Tests a create of path with this ACL. path must not exist, but its parent must. Returns ZOK, or
+ * the error that the create would fail with. Sets *may_fill to whether the session could then read
+ * the new znode, and create and delete its children. */
 int acl_probe_run(struct acl_probe *probe, const char *path, struct vec acl, bool *may_fill);
 
 #endif

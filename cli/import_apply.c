@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends the operations of a plan: multis as large as a server accepts by default, several in flight. */
+/* Sends the planned operations of an import to the server. It batches them into multis as large as
+ * a server accepts by default, and keeps several multis in flight. */
 #include <stdlib.h>
 
 #include "cli/import.h"
@@ -8,10 +9,13 @@
 enum {
     MAXBUFFER_BYTES = 1048575,
     MULTI_BYTES = MAXBUFFER_BYTES - 4096,
-    /* Beside path, data and ACL, in the request, the transaction or the reply. */
+    /* The bytes that one operation needs in addition to its path, data and ACL, whether in the
+     * request, the transaction or the reply. */
     OP_BYTES = 32,
     STAT_BYTES = 68,
-    LOGIN_BYTES = 512, /* for what the server puts in place of an auth entry */
+    /* An allowance for the session's identities, with which the server replaces an `auth` ACL
+     * entry. */
+    LOGIN_BYTES = 512,
     IN_FLIGHT_REQUESTS = 128,
     IN_FLIGHT_BYTES = 2 * MULTI_BYTES,
 };
@@ -19,8 +23,8 @@ enum {
 struct batch {
     struct buf ops;
     int32_t count;
-    size_t bytes;  /* an upper bound on the wire */
-    bool may_fail; /* IMPORT_TOUCH */
+    size_t bytes;  /* an upper bound on the size of the batch on the wire */
+    bool may_fail; /* the batch is an IMPORT_TOUCH, which is allowed to fail */
     struct answer *answer;
 };
 
@@ -30,11 +34,11 @@ struct writer {
     int32_t batch_max;
     enum cli_status status;
     struct batch next;
-    struct batch in_flight[IN_FLIGHT_REQUESTS]; /* a ring */
+    struct batch in_flight[IN_FLIGHT_REQUESTS]; /* a ring buffer */
     size_t sent;
     size_t answered;
     size_t in_flight_bytes;
-    size_t operations; /* of the plan */
+    size_t operations; /* the total number of operations in the plan */
     size_t applied;
 };
 
@@ -68,7 +72,8 @@ static void refuse_batch(struct writer *w, const struct batch *b, int rc)
     }
 }
 
-/* After a refusal the other answers are still awaited, to know whether anything was written. */
+/* Waits for the reply to the oldest batch in flight. Even after the server has rejected a batch,
+ * the remaining replies are needed to find out whether anything was written. */
 static void finish_oldest(struct writer *w)
 {
     struct batch *b = &w->in_flight[w->answered++ % IN_FLIGHT_REQUESTS];
@@ -129,7 +134,8 @@ static void add(struct writer *w, const struct import_op *op)
     }
 }
 
-/* A pair stays in one multi, so the child is never visible. */
+/* Raises a znode's sequence counter by adding pairs of operations that create and delete a child.
+ * Each pair stays within one multi, so the child is never visible. */
 static void add_count(struct writer *w, const struct import_op *op)
 {
     char *path = tree_path_join((const char *)op->path.data, IMPORT_CHILD);
@@ -168,7 +174,9 @@ static void add_create(struct writer *w, const struct import_op *op)
         return;
     }
     add(w, &(struct import_op){ IMPORT_CREATE, op->path, SLICE_NULL, op->acl, 0 });
-    drain(w); /* the set is only for the znode that this import has created */
+    /* Wait until the create has succeeded, so that the setData cannot overwrite a znode that
+     * another client created. */
+    drain(w);
     add(w, &(struct import_op){ IMPORT_SET, op->path, op->data, .number = 0 });
     w->operations++;
 }
@@ -205,11 +213,15 @@ enum cli_status import_apply(struct import_plan *plan, struct subtree_job *job, 
     rewind_spools(&w, plan->final_acls, plan->depth_count);
     for (int phase = 0; phase < IMPORT_PHASES; phase++) {
         apply_phase(&w, &plan->phase[phase]);
-        if (phase != IMPORT_CONTENT) { /* the counters share its multi if they fit */
+        /* Do not wait after the content phase, so that the operations that raise sequence counters
+         * can share its last multi. */
+        if (phase != IMPORT_CONTENT) {
             drain(&w);
         }
     }
-    /* Order alone is not enough: a request can be lost with its connection, and a later one be applied. */
+    /* Set the final ACLs level by level, deepest first, and wait for the replies after each level.
+     * Sending the requests in order is not enough, because a request can be lost with its
+     * connection while a later request is applied. */
     for (size_t depth = plan->depth_count; depth-- > 0;) {
         apply_phase(&w, &plan->final_acls[depth]);
         drain(&w);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operations of an import: their encoding in a spool, and as requests. */
+/* Encodes and decodes the operations of an import for temporary storage, and sends them as
+ * ZooKeeper requests. */
 #include <stdlib.h>
 
 #include "cli/import.h"
@@ -33,7 +34,8 @@ static char *copy_string(struct slice s)
     return xstrndup((const char *)s.data, slice_size(s));
 }
 
-/* The caller calls deallocate_ACL_vector. */
+/* Converts an ACL to libzookeeper's type. The caller frees the result with
+ * deallocate_ACL_vector. */
 static struct ACL_vector to_acl_vector(struct vec acl)
 {
     struct ACL_vector list = { acl.count, xcalloc((size_t)acl.count + 1, sizeof(struct ACL)) };
@@ -48,7 +50,8 @@ static struct ACL_vector to_acl_vector(struct vec acl)
     return list;
 }
 
-/* Without the bytes of a multi, so that the largest value fits. */
+/* Sends one operation as a plain request. This avoids the overhead of a multi, so that even the
+ * largest possible value fits. */
 static struct answer *send_one(struct client *c, const struct import_op *op)
 {
     const char *path = (const char *)op->path.data;

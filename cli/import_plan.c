@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides the writes of an import from the pairs of source and target records. */
+/* Plans an import: compares each znode of the source with the znode at the same path in the target,
+ * and decides which writes are needed. */
 #include <stdlib.h>
 
 #include "cli/import.h"
@@ -11,20 +12,25 @@
 
 enum {
     CONFLICTS_SHOWN = 20,
-    /* A probe costs a round trip. Beyond this many, an invalid ACL of a leaf is found when it is written. */
+    /* Testing an ACL on the server costs a round trip. After this many distinct ACLs, the planner
+     * tests only the ACLs of new parents, and any other invalid ACL is detected only when it is
+     * written. */
     LEAF_PROBES_MAX = 1000,
 };
 
-/* A znode whose descendants are being planned. */
+/* An entry of the planner's stack, which holds the current znode (planner.top) and its
+ * ancestors. */
 struct ancestor {
     struct ancestor *parent;
-    char *path;            /* absolute */
-    size_t depth;          /* 0: the root of the import */
-    int64_t missing;       /* by how much its sequence counter will be too low */
-    enum import_mark mark; /* that an interrupted import has left */
+    char *path;   /* the absolute path */
+    size_t depth; /* 0 for the root of the import */
+    /* How far the znode's sequence counter will be below the source's, unless the import raises
+     * it. */
+    int64_t missing;
+    enum import_mark mark; /* the mark that an interrupted import left in the znode's ACL */
     bool is_created;
     bool is_deleted;
-    bool keeps_a_child; /* so it cannot be deleted */
+    bool keeps_a_child; /* a child will remain, so this znode cannot be deleted */
     int32_t version;
 };
 
@@ -36,11 +42,14 @@ struct planner {
     enum cli_status status;
     size_t conflicts;
     struct ancestor *top;
-    /* The create of top, held back until it is known whether top has children. */
+    /* If holds_create is true, held contains the create operation for the current znode. The
+     * planner holds it back until it knows whether the znode has children. */
     bool holds_create;
     struct buf held;
     struct acl_probe probe;
-    struct acl_probe update_probe; /* separate, because its creates may lack permission */
+    /* The probe that probe_below uses. It has a separate cache of results, because its trial
+     * creates may fail for lack of permission on the parent. */
+    struct acl_probe update_probe;
     struct acl_builder acl;
     struct acl_builder interim;
     struct acl_builder scratch;
@@ -71,7 +80,8 @@ static void emit(struct planner *p, enum import_phase phase, struct import_op op
     emit_to(p, &p->plan->phase[phase], op);
 }
 
-/* For the final ACL of top. */
+/* Adds an operation to the last stage of the import, which sets the final ACLs, at the depth of the
+ * current znode. */
 static void emit_final(struct planner *p, struct import_op op)
 {
     struct import_plan *plan = p->plan;
@@ -83,7 +93,8 @@ static void emit_final(struct planner *p, struct import_op op)
     emit_to(p, &plan->final_acls[p->top->depth], op);
 }
 
-/* In a dry run, prints a change of top. count is the increment of a sequence counter, or 0. */
+/* In a dry run, prints a planned change to the current znode. count is the amount by which a
+ * sequence counter would be raised, or 0. */
 static void announce(struct planner *p, const char *action, int64_t count)
 {
     if (!p->options->is_dry_run) {
@@ -100,7 +111,7 @@ static void announce(struct planner *p, const char *action, int64_t count)
     }
 }
 
-/* Names top as a reason to write nothing. */
+/* Reports a conflict at the current znode. Any conflict prevents the whole import from writing. */
 static void conflict(struct planner *p, const char *text)
 {
     if (p->conflicts++ < CONFLICTS_SHOWN) {
@@ -118,7 +129,9 @@ static void conflict(struct planner *p, const char *text)
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
-/* Probes at the highest ancestor that does not exist yet. Returns ZOK or the error. */
+/* Tests acl on the server with a trial create. The trial uses the path of the current znode's
+ * topmost ancestor that does not exist yet, or else the znode's own path. Returns ZOK, or the error
+ * that the create would fail with. */
 static int probe(struct planner *p, struct vec acl, bool *may_fill)
 {
     const struct ancestor *a = p->top;
@@ -132,7 +145,9 @@ static int probe(struct planner *p, struct vec acl, bool *may_fill)
     return rc;
 }
 
-/* Whether the session could fill top if it had this ACL. Refuses an ACL that the server finds invalid. */
+/* Returns false if the server reports that, with this ACL on the current znode, the session could
+ * not read the znode or create and delete its children. Reports a conflict if the server rejects
+ * the ACL as invalid. */
 static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
 {
     bool may_fill = true;
@@ -151,8 +166,9 @@ static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
     return rc != ZOK || may_fill;
 }
 
-/* Probes below top, which need not exist: servers validate the ACL of a create before they look for the parent or check the
- * permission. */
+/* Tests acl on the server with a trial create of a child of the current znode. The current znode
+ * need not exist, because servers validate the ACL of a create before they look up the parent or
+ * check permissions. */
 static int probe_below(struct planner *p, struct vec acl, bool *may_fill)
 {
     char *child = tree_path_join(p->top->path, IMPORT_CHILD);
@@ -209,7 +225,8 @@ static struct vec combine(struct planner *p, struct vec access, struct vec metad
     return acl_builder_vec(&p->acl);
 }
 
-/* The source's ACL, or that of -acl with the source's metadata. */
+/* Returns the ACL that the imported znode should get. This is the source's ACL or, if the user
+ * passed -acl, that option's ACL combined with the source's POSIX metadata. */
 static struct vec wanted_acl(struct planner *p, const struct export_znode *source)
 {
     if (p->options->acl.count == 0) {
@@ -242,7 +259,8 @@ static void plan_create(struct planner *p, const struct export_znode *source)
 
 /* ---- update ---------------------------------------------------------------------------------- */
 
-/* Else the last setACL would fail, and leave top with the narrowed ACL. */
+/* Reports a conflict if the server rejects the new ACL as invalid. Without this check the final
+ * setACL would fail, and leave the znode with the restricted ACL that it has during the import. */
 static void check_new_acl(struct planner *p, struct vec acl)
 {
     bool may_fill;
@@ -252,7 +270,8 @@ static void check_new_acl(struct planner *p, struct vec acl)
     }
 }
 
-/* Whether the session would have every permission under acl. False if the server cannot be asked. */
+/* Returns true if acl would give the session all permissions. Returns false if the trial request
+ * that tests this on the server fails. */
 static bool has_full_access(struct planner *p, struct vec acl)
 {
     if (export_acl_grants_world(acl, PERM_ALL)) {
@@ -265,8 +284,14 @@ static bool has_full_access(struct planner *p, struct vec acl)
            may_fill;
 }
 
-/* The ACL of top while its data and children change. It grants only what both old and new do, except to the session's logins.
- * A session without a login cannot keep its access under such an ACL, so then old stays, and the data must not change. */
+/*
+ * Returns the ACL that the current znode has while its data and children change. This ACL grants
+ * only what both the old and the new ACL grant, except that the session's logins get all
+ * permissions if anything was restricted.
+ *
+ * A session without a login may lose its own access under such an ACL. In that case the old
+ * permissions stay in place, and a change of the data is reported as a conflict.
+ */
 static struct vec interim_acl(struct planner *p, struct vec old, struct vec new, bool sets_data)
 {
     struct acl_builder *b = &p->interim;
@@ -285,7 +310,9 @@ static struct vec interim_acl(struct planner *p, struct vec old, struct vec new,
     return acl_builder_vec(b);
 }
 
-/* Neither the old nor the new data are ever accessible under the other's ACL. */
+/* Plans the change of the current znode's ACL. The ACL is first restricted and only later replaced,
+ * so that the old data is never accessible under the new ACL, nor the new data under the old
+ * ACL. */
 static void plan_acl(struct planner *p, const struct export_record *target, struct vec acl,
                      bool sets_data)
 {
@@ -312,7 +339,9 @@ static bool has_metadata(struct vec acl)
     return export_acl_find_metadata(acl).state != METADATA_NONE;
 }
 
-/* With -acl, a finished znode keeps its permissions. It also keeps its mode if the source has none, unless it has a type. */
+/* Returns the ACL that an existing znode should get. With -acl, the znode keeps its permissions,
+ * unless an interrupted import left it with a temporary ACL. It then also keeps its POSIX metadata
+ * if the source has none, unless that metadata gives it a special type, such as a symbolic link. */
 static struct vec wanted_acl_of_existing(struct planner *p, const struct export_znode *source,
                                          struct vec old)
 {
@@ -325,7 +354,8 @@ static struct vec wanted_acl_of_existing(struct planner *p, const struct export_
     return combine(p, old, source->acl);
 }
 
-/* Whether an interrupted import has created top, but has not set its value. */
+/* Returns true if an interrupted import appears to have created the current znode without setting
+ * its value, which is too large for a create request. */
 static bool lacks_split_value(struct planner *p, const struct export_znode *source,
                               const struct export_record *target)
 {
@@ -335,14 +365,15 @@ static bool lacks_split_value(struct planner *p, const struct export_znode *sour
            import_op_is_split(&p->target->job->cli->client, &create);
 }
 
-/* What an import writes to a znode that exists. */
+/* Describes what an import writes to a znode that already exists. */
 struct update {
     struct vec acl;
     bool sets_data;
     bool sets_acl;
 };
 
-/* Without -overwrite, only what an interrupted import has begun is written. */
+/* Restricts the update of an existing znode when the user did not pass -overwrite. The import may
+ * then only finish the writes that an interrupted import began. */
 static void limit_update(struct planner *p, struct update *u, const struct export_znode *source,
                          const struct export_record *target)
 {
@@ -361,7 +392,8 @@ static void limit_update(struct planner *p, struct update *u, const struct expor
     }
     p->plan->kept++;
     if (p->top->mark != IMPORT_MARK_NONE) {
-        /* The source's ACL must not open data that it was not meant for. */
+        /* The znode keeps data that differs from the source's, so set the wanted ACL only if it
+         * gives no additional access to that data. */
         u->sets_acl = export_acl_is_subset(u->acl, target->znode.acl);
         if (!u->sets_acl) {
             subtree_warn(p->target, source->path,
@@ -414,7 +446,8 @@ static void plan_update(struct planner *p, const struct export_znode *source,
 
 /* ---- the walk -------------------------------------------------------------------------------- */
 
-/* Plans what follows the descendants of top. */
+/* Removes the current znode from the stack, and plans the operations that must follow those on its
+ * descendants: raising its sequence counter, or deleting it. */
 static void pop(struct planner *p)
 {
     struct ancestor *a = p->top;
@@ -466,7 +499,8 @@ static enum cli_status plan_pair(void *arg, struct slice path, const struct expo
         plan_create(p, &source->znode);
     } else if (target->is_unreadable && source && p->top->parent &&
                p->top->parent->mark == IMPORT_MARK_CREATED) {
-        p->plan->finished++; /* it has its final ACL, and so has its subtree */
+        /* An interrupted import has already set the final ACLs of this znode and its subtree. */
+        p->plan->finished++;
     } else if (target->is_unreadable && (source || p->options->deletes)) {
         subtree_warn(p->target, path, "skipped with its subtree: no permission to read it");
     } else if (!source) {
@@ -490,7 +524,9 @@ enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
     target->keeps_ephemerals = true;
     p.status = subtree_join(source, target, plan_pair, &p);
     while (p.top) {
-        if (p.status != CLI_OK) { /* the rest of its children are unknown */
+        /* After an error, the znode's remaining children are unknown, so neither raise its sequence
+         * counter nor delete it. */
+        if (p.status != CLI_OK) {
             p.top->missing = 0;
             p.top->is_deleted = false;
         }

@@ -10,7 +10,8 @@
 
 #include "common/xalloc.h"
 
-/* The owner and mode of the old file, if there is one, are kept together or not at all. */
+/* Creates a temporary file next to the target file. If the target exists, old is its status, and
+ * the temporary file gets its owner and mode. The mode is copied only if the owner can be set. */
 static FILE *open_temporary(struct output_file *out, const struct stat *old)
 {
     out->target = old ? realpath(out->name, NULL) : xstrdup(out->name);
@@ -60,7 +61,7 @@ bool output_file_open(struct output_file *out, const char *name)
 bool output_file_close(struct output_file *out, bool is_complete)
 {
     if (out->file == stdout) {
-        return true; /* cli_run_words reports its errors */
+        return true; /* cli_run_words reports write errors on standard output */
     }
     int error = 0;
     if (ferror(out->file) || fflush(out->file) != 0 ||

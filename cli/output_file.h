@@ -2,20 +2,23 @@
 #ifndef CLI_OUTPUT_FILE_H
 #define CLI_OUTPUT_FILE_H
 
-/* A file that is replaced atomically, so that a failed export leaves the previous one. A new file has mode 0600. "-" is
- * standard output; devices and pipes are written directly. Failures are printed on standard error. */
+/* Writes the output file of an export. The file is replaced atomically, so that a failed export
+ * leaves the previous file intact. A new file gets mode 0600. The name "-" means standard output,
+ * and devices and pipes are written directly. The functions print their errors on standard
+ * error. */
 #include <stdbool.h>
 #include <stdio.h>
 
 struct output_file {
     FILE *file;
     const char *name; /* borrowed */
-    char *target;     /* name without symbolic links */
-    char *temporary;  /* NULL if written directly */
+    char *target;     /* the name with symbolic links resolved */
+    char *temporary; /* the path of the temporary file, or NULL if the output is written directly */
 };
 
 bool output_file_open(struct output_file *out, const char *name);
-/* Replaces the file if is_complete. False if a write has failed. */
+/* Closes the output. If is_complete is true, the temporary file replaces the target file; otherwise
+ * it is deleted. Returns false if writing or replacing the file failed. */
 bool output_file_close(struct output_file *out, bool is_complete);
 
 #endif

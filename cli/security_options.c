@@ -16,16 +16,16 @@
 #include "client/option_list.h"
 
 enum kind {
-    IS_TEXT,      /* char * */
-    IS_BOOL,      /* true or false */
-    IS_NOT,       /* the opposite of that */
-    IS_NOT_HTTPS, /* bool; HTTPS is false, and nothing is true */
+    IS_TEXT,      /* the field is a char * */
+    IS_BOOL,      /* the field is a bool, and the value is true or false */
+    IS_NOT,       /* the field is a bool that stores the negation of the property */
+    IS_NOT_HTTPS, /* the field is a bool: false for the value HTTPS, true for an empty value */
 };
 
 struct option {
     const char *name;
     enum kind kind;
-    size_t offset; /* in struct security */
+    size_t offset; /* the offset of the field in struct security */
 };
 
 #define AT(field) offsetof(struct security, field)
@@ -51,7 +51,8 @@ static const struct option properties[] = {
     { "zookeeper.server.principal", IS_TEXT, AT(server) },
     { "zookeeper.ssl.crl", IS_BOOL, AT(files.checks_revocation) },
     { "zookeeper.ssl.ocsp", IS_BOOL, AT(files.asks_responders) },
-    /* Kafka's names. Those for the stores differ only in case. */
+    /* The following keys are Kafka's names for these settings. Kafka's keys for the key store and
+     * the trust store need no entries, because they differ from ZooKeeper's only in case. */
     { "zookeeper.ssl.client.enable", IS_BOOL, AT(has_tls) },
     { "zookeeper.ssl.endpoint.identification.algorithm", IS_NOT_HTTPS, AT(any_name) },
     { "zookeeper.ssl.enabled.protocols", IS_TEXT, AT(files.enabled_protocols) },
@@ -90,7 +91,7 @@ static void store(struct security *s, const struct option *o, const char *value)
     }
 }
 
-/* ---- -o ------------------------------------------------------------------------------------------ */
+/* ---- -o -------------------------------------------------------------------------------------- */
 
 bool security_options_parse(struct security *s, const char *list)
 {
@@ -103,14 +104,14 @@ bool security_options_parse(struct security *s, const char *list)
     return ok;
 }
 
-/* ---- -client-configuration --------------------------------------------------------------------------- */
+/* ---- -client-configuration ------------------------------------------------------------------- */
 
 struct load {
     struct security *security;
     const char *file;
     struct properties_reader reader;
-    bool is_tls_off;  /* the file says so */
-    int tls_key_line; /* of the first setting that needs TLS; 0: none */
+    bool is_tls_off;  /* the file explicitly turns TLS off */
+    int tls_key_line; /* the line number of the first setting that needs TLS, or 0 */
 };
 
 static void report(const struct load *l, const char *message)
@@ -124,7 +125,8 @@ static bool has_prefix(const char *text, const char *prefix)
     return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* The file may be shared with other programs, so only keys that look like this client's TLS settings are errors. */
+/* Returns true if an unknown key looks like a TLS setting for this client. Only such keys are
+ * rejected as unsupported, because the file may be shared with other programs. */
 static bool is_unsupported_tls_key(const char *key)
 {
     static const char *const harmless[] = {
@@ -145,7 +147,8 @@ static bool is_unsupported_tls_key(const char *key)
     return strcasestr(key, "zookeeper.ssl.") || strcasestr(key, "client.secur");
 }
 
-/* Why the line cannot be obeyed, or NULL. o: NULL for an unknown key. */
+/* Returns a message that explains why the current property cannot be applied, or NULL if it is
+ * acceptable. o describes the property's key, and is NULL if the key is unknown. */
 static const char *find_fault(const struct load *l, const struct option *o)
 {
     const char *key = properties_key(&l->reader);
@@ -226,7 +229,8 @@ static bool take_properties(struct load *l)
     return true;
 }
 
-/* Java's client does not look at the rest then. */
+/* Clears the TLS settings when the file turns TLS off. Java's client also ignores them in that
+ * case. */
 static void drop_tls(struct security *s)
 {
     for (size_t i = 0; i < sizeof(properties) / sizeof(properties[0]); i++) {

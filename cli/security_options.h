@@ -2,15 +2,18 @@
 #ifndef CLI_SECURITY_OPTIONS_H
 #define CLI_SECURITY_OPTIONS_H
 
-/* How the user says what the servers are to be spoken to with. Each adds to s. False: standard error says what is
- * wrong. */
+/* Parses the TLS and authentication settings that zkcli uses to connect to the servers. Both
+ * functions add their settings to s. If the input is invalid, they print the cause on standard
+ * error and return false. */
 #include <stdbool.h>
 
 #include "client/security.h"
 
-/* The options of `zkfs -o` that are about this: "tls,tls_ca=ca.pem". A backslash takes its meaning from a comma. */
+/* Parses a comma-separated list of the security options that `zkfs -o` also accepts, such as
+ * "tls,tls_ca=ca.pem". A backslash escapes the next character, such as a comma. */
 bool security_options_parse(struct security *s, const char *list);
-/* The file of zkCli.sh's -client-configuration: Java properties, of which other ones are nothing to us. */
+/* Loads a file of Java properties, as zkCli.sh does for -client-configuration. Properties that do
+ * not concern TLS or authentication are ignored. */
 bool security_options_load(struct security *s, const char *file);
 
 #endif

@@ -50,7 +50,7 @@ int spool_rewind(struct spool *s)
     return err == 0 && s->file && fseek(s->file, 0, SEEK_SET) != 0 ? -errno : err;
 }
 
-/* The next len bytes; NULL at the end and after an error. */
+/* Consumes and returns the next len bytes of the spool. Returns NULL at the end, or on an error. */
 static const uint8_t *take(struct spool *s, size_t len)
 {
     if (s->file) {

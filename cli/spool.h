@@ -2,23 +2,25 @@
 #ifndef CLI_SPOOL_H
 #define CLI_SPOOL_H
 
-/* Messages that are all written first, and then read in that order. Beyond a few megabytes they are kept in an unnamed file in
- * $TMPDIR. Functions return 0 or -errno. */
+/* A spool is temporary storage for messages. The caller first writes all messages, and then reads
+ * them back in the same order. Once they exceed a few megabytes, they are moved from memory to an
+ * unnamed file in $TMPDIR. The functions that can fail return 0 or -errno. */
 #include <stdio.h>
 
 #include "common/proto/wire.h"
 
-/* Starts as all zeros. */
+/* Initialize a spool to all zeros. */
 struct spool {
     struct buf memory;
-    FILE *file; /* or NULL */
+    FILE *file; /* NULL while all messages fit in memory */
 };
 
 const char *spool_directory(void);
 int spool_write(struct spool *s, const struct buf *message);
-/* Ends the writing. */
+/* Ends the writing, and prepares the spool for reading from the first message. */
 int spool_rewind(struct spool *s);
-/* *message is valid until the next call, and null at the end. */
+/* Reads the next message into *message, which is valid until the next call. Sets *message to
+ * SLICE_NULL when no messages are left. */
 int spool_read(struct spool *s, struct slice *message);
 void spool_fini(struct spool *s);
 

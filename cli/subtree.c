@@ -64,7 +64,7 @@ static bool hides_children(const struct export_record *r)
     return r && (r->is_unreadable || r->is_ephemeral);
 }
 
-/* Moves past the current record, and past its descendants if is_pruned. */
+/* Advances past the current record. If is_pruned is true, also skips the record's descendants. */
 static enum cli_status advance(struct subtree *s, bool is_pruned)
 {
     if (!is_pruned) {
@@ -105,7 +105,9 @@ enum cli_status subtree_join(struct subtree *a, struct subtree *b, subtree_join_
         status = join_one(a, b, fn, arg);
         progress_show(&job->progress, "%zu znodes compared", count);
         if (status == CLI_OK && count % RECORDS_PER_TURN == 0) {
-            client_turn(&job->cli->client, -1, 0); /* ^C is delivered only there */
+            /* SIGINT (^C) is blocked except while the client polls, so poll once without
+             * waiting. */
+            client_turn(&job->cli->client, -1, 0);
             status = interrupt_take() ? subtree_job_refuse(job, CLIENT_INTERRUPTED, NULL) : CLI_OK;
         }
     }

@@ -3,13 +3,16 @@
 #define CLI_SUBTREE_H
 
 /*
- * A subtree as a stream of records in the order of an export, for export, import, diff and cp:
+ * Reads a subtree, from an export file or from the servers, as a stream of records, one for each
+ * znode, in the sort order of an export. The commands export, import, diff and cp are built on
+ * these streams:
  *
  *      subtree_file.c --+                  +-- subtree_diff.c
  *                       +-- subtree_join --+
  *      subtree_live.c --+                  +-- import_plan.c --> spool.c --> import_apply.c
  *
- * A function that returns another status than CLI_OK has printed the cause. Main thread.
+ * A function that returns a status other than CLI_OK has already printed the cause. Call these
+ * functions only on the main thread.
  */
 #include "cli/cli.h"
 #include "cli/export_record.h"
@@ -18,49 +21,55 @@
 #define SUBTREE_MASKED_NOT_COMPARED                                                                \
     "passwords not compared: the ACL is masked without the admin permission"
 
-/* The state of one command. */
+/* The state of one run of export, import, diff or cp. */
 struct subtree_job {
     struct cli *cli;
     struct progress progress;
-    size_t ephemerals;  /* that were left out */
-    bool is_incomplete; /* a znode has been named on standard error */
+    size_t ephemerals;  /* the number of ephemeral znodes that were left out */
+    bool is_incomplete; /* a warning about some znode has been printed on standard error */
 };
 
 struct subtree {
     struct subtree_job *job;
-    const char *root; /* borrowed; the path by which messages name the record "/" */
-    const struct export_record *record; /* the current one; NULL at the end */
-    bool keeps_ephemerals;              /* else they are counted and skipped */
+    const char *root; /* borrowed; the absolute path that messages show for the record "/" */
+    const struct export_record *record; /* the current record, or NULL at the end of the subtree */
+    bool keeps_ephemerals; /* if false, subtree_next counts and skips ephemeral znodes */
     enum cli_status (*read)(struct subtree *s);
     void (*close)(struct subtree *s);
 };
 
 void subtree_job_begin(struct subtree_job *job, struct cli *cli);
-/* Prints the number of ephemerals. Returns status, but CLI_FAILED for an incomplete success. */
+/* Ends the job, and prints how many ephemeral znodes were left out, if any. Returns status, except
+ * that CLI_OK becomes CLI_FAILED if the job is marked as incomplete. */
 enum cli_status subtree_job_end(struct subtree_job *job, enum cli_status status);
-/* cli_refuse, on a line without the progress indicator. */
+/* Clears the progress indicator, and then reports a failed request with cli_refuse. */
 enum cli_status subtree_job_refuse(struct subtree_job *job, int rc, const char *path);
 
-/* Reads ahead with many requests in flight; concurrent changes may or may not be seen. If root does not exist, the first read
- * fails, or with may_be_missing finds the end. */
+/* Opens the subtree at root on the servers. The reader keeps many requests in flight, and may or
+ * may not see concurrent changes. If root does not exist, the first read fails, unless
+ * may_be_missing is true, in which case the subtree is empty. */
 struct subtree *subtree_open_live(struct subtree_job *job, const char *root, bool may_be_missing);
-/* name "-" is standard input. NULL: the cause has been printed. */
+/* Opens an export file, or standard input if name is "-". If the file cannot be opened, prints the
+ * cause and returns NULL. */
 struct subtree *subtree_open_file(struct subtree_job *job, const char *name, const char *root);
-/* Moves to the first or next record. */
+/* Advances s->record to the next record, or to the first record on the first call. */
 enum cli_status subtree_next(struct subtree *s);
-/* The absolute path of a relative one, which the caller frees. */
+/* Converts a path that is relative to the subtree's root into an absolute path. The caller frees
+ * the result. */
 char *subtree_path(const struct subtree *s, struct slice path);
-/* Prints "zkcli: PATH: text", and marks the job as incomplete. */
+/* Prints the warning "zkcli: PATH: text", and marks the job as incomplete. */
 void subtree_warn(const struct subtree *s, struct slice path, const char *text);
 
-/* a or b is NULL if that side lacks the path. */
+/* The callback of subtree_join. a and b are the records that the two subtrees have at path, and
+ * either is NULL if its subtree lacks the path. */
 typedef enum cli_status (*subtree_join_fn)(void *arg, struct slice path,
                                            const struct export_record *a,
                                            const struct export_record *b);
-/* Calls fn for each path of either side, in order, but not for those below an unreadable or ephemeral znode. */
+/* Walks two subtrees side by side, and calls fn in sort order for each path that exists in either
+ * of them. Skips the paths below an unreadable or ephemeral znode. */
 enum cli_status subtree_join(struct subtree *a, struct subtree *b, subtree_join_fn fn, void *arg);
 
-/* Prints what changes from old to new. CLI_FAILED if anything does. */
+/* Prints the differences between the subtrees old and new. Returns CLI_FAILED if they differ. */
 enum cli_status subtree_diff(struct subtree *old, struct subtree *new);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* export, import, diff and cp. */
+/* Implements the zkcli commands export, import, diff and cp. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,7 +12,8 @@
 #include "common/proto/acl_reader.h"
 #include "common/xalloc.h"
 
-/* Lets the reads see every write that has completed through another server. A read-only server refuses the sync. */
+/* Sends a sync request, so that later reads see every write that has completed through another
+ * server. A read-only server rejects the sync, which is not treated as an error. */
 static enum cli_status sync_reads(struct cli *cli, const char *path)
 {
     struct answer *a = client_sync(&cli->client, path);
@@ -39,7 +40,8 @@ static void print_quota(void *arg, const char *path, const struct quota_limits *
     buf_fini(&options);
 }
 
-/* Quotas are stored outside the subtree, under its absolute path. */
+/* Prints a notice for each quota in the subtree. Quotas are not copied with a subtree, because the
+ * servers store them outside it, by absolute path. */
 static void print_quotas(struct cli *cli, const char *path)
 {
     int rc = client_list_quotas(&cli->client, path, print_quota, NULL);
@@ -64,7 +66,8 @@ static void put_record(struct buf *out, const struct subtree *s)
     }
 }
 
-/* Stops at a write error, which the caller finds in file. */
+/* Writes the subtree to file in the export format. Stops at the first write error, which the caller
+ * must detect with ferror. */
 static enum cli_status write_export(struct subtree *s, FILE *file)
 {
     struct buf out = BUF_EMPTY;
@@ -205,7 +208,8 @@ static bool read_options(const struct command_args *args, struct import_options 
     return true;
 }
 
-/* So that a dry run finds it too. */
+/* Checks that the parent of the import's target exists. Checking this in advance lets a dry run
+ * report a missing parent too. */
 static enum cli_status check_parent(struct cli *cli, const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -257,7 +261,8 @@ static enum cli_status import(struct subtree *source, const char *path,
     if (status != CLI_OK) {
         fputs("zkcli: nothing was written\n", stderr);
     } else if ((status = import_apply(&plan, job, options->batch_max)) == CLI_OK) {
-        /* cron and scripts take any text on standard error for a failure. */
+        /* Print this notice only to a terminal, because cron and scripts treat any text on standard
+         * error as a failure. */
         if (is_from_export && plan.created > 0 && !options->is_dry_run && isatty(STDERR_FILENO)) {
             fputs("zkcli: created znodes restart at version 0; Kafka and Solr rely on versions\n",
                   stderr);
@@ -268,7 +273,8 @@ static enum cli_status import(struct subtree *source, const char *path,
     return status;
 }
 
-/* Closes source. live_root is its path if it is live, or NULL. */
+/* Imports source at path with the options in args, and closes source. live_root is the path of the
+ * source if it is a subtree on the servers, or NULL if it is an export file. */
 static enum cli_status import_with_args(struct subtree *source, const char *path,
                                         const struct command_args *args, const char *live_root)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The output of diff. Values are printed as an export has them, so they cannot disturb a terminal. */
+/* Produces the output of the diff command. Values are escaped or encoded as in an export file, so
+ * they cannot send control characters to a terminal. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@ struct diff {
     bool differs;
 };
 
-/* The line at the start of text, with its newline. */
+/* Returns the first line of text, including its newline. */
 static struct slice first_line(struct slice text)
 {
     const uint8_t *end = memchr(text.data, '\n', slice_size(text));
@@ -45,7 +46,8 @@ static void put_lines(struct buf *out, const char *sign, struct slice text)
     }
 }
 
-/* Of two texts, only the lines from the first to the last that differs. */
+/* Appends the old and the new value of a znode to out. If both values are text, the leading and
+ * trailing lines that they have in common are left out. */
 static void put_data_change(struct buf *out, struct slice old, struct slice new)
 {
     if (old.len <= 0 || new.len <= 0 || !export_is_text(old) || !export_is_text(new)) {

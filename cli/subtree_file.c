@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The records of an export file. */
+/* Reads an export file as a stream of znode records (struct subtree). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The records of a subtree on the ensemble. */
+/* Reads a subtree from the ZooKeeper servers as a stream of znode records (struct subtree). */
 #include <stdlib.h>
 
 #include "cli/export_acl.h"
@@ -11,9 +11,9 @@ struct live_subtree {
     struct subtree base;
     struct client *client;
     bool may_be_missing;
-    bool has_missed; /* a znode was deleted after it had been listed */
+    bool has_missed; /* a znode was deleted between being listed and being read */
     struct tree_walk *walk;
-    size_t count; /* of znodes so far */
+    size_t count; /* the number of znodes visited so far */
     struct export_record record;
     struct acl_builder acl;
 };
@@ -36,7 +36,8 @@ static void fill_record(struct live_subtree *l, const struct walk_znode *z)
     l->record.aversion = stat->aversion;
 }
 
-/* Even the Stat needs a permission on newer servers. */
+/* Returns true if a znode that the session may not read is ephemeral. Newer servers require a
+ * permission even to read the Stat, and the result is then false. */
 static bool is_unreadable_ephemeral(struct live_subtree *l, const struct walk_znode *z)
 {
     struct answer *a = client_exists(l->client, z->path, false);
@@ -60,7 +61,8 @@ static void make_record(struct live_subtree *l, const struct walk_znode *z)
     }
 }
 
-/* The records of a subtree that was deleted meanwhile are an arbitrary part of it. */
+/* Checks that the root of the subtree still exists. If the subtree was deleted while it was being
+ * read, the records cover only an arbitrary part of it. */
 static enum cli_status check_root(struct live_subtree *l)
 {
     struct answer *a = client_exists(l->client, l->base.root, false);
@@ -69,7 +71,8 @@ static enum cli_status check_root(struct live_subtree *l)
     return rc == ZOK ? CLI_OK : subtree_job_refuse(l->base.job, rc, l->base.root);
 }
 
-/* The root must be readable; any other znode may have been deleted since it was listed. */
+/* Reads the next znode into s->record. An unreadable root is an error. Any other znode is skipped
+ * if it has been deleted since its parent was listed. */
 static enum cli_status read_record(struct subtree *s)
 {
     struct live_subtree *l = (struct live_subtree *)s;

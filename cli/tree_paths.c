@@ -8,7 +8,8 @@
 #include "common/progress.h"
 #include "common/xalloc.h"
 
-/* A pin has no children, and often an ACL of another login. */
+/* Returns true if path is a pin, an internal znode that only keeps an ACL in use. A pin has no
+ * children, and its ACL often admits only another user. */
 static bool is_pin(const struct client *c, const char *path)
 {
     char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
@@ -26,7 +27,8 @@ static void visit_children(const struct walk_znode *z, tree_paths_fn fn, void *a
     }
 }
 
-/* The root must exist; any other znode may have been deleted since it was listed. */
+/* A missing root is an error. Any other missing znode is ignored, because it may have been deleted
+ * since its parent was listed. */
 int tree_paths_visit(struct client *c, const char *path, bool watch, tree_paths_fn fn, void *arg,
                      char **failed)
 {
@@ -48,7 +50,7 @@ int tree_paths_visit(struct client *c, const char *path, bool watch, tree_paths_
     return rc;
 }
 
-/* ---- as a list ------------------------------------------------------------------------------- */
+/* ---- collecting the paths in a list ---------------------------------------------------------- */
 
 struct collecting {
     struct path_list *list;

@@ -3,9 +3,11 @@
 #define CLI_TREE_PATHS_H
 
 /*
- * The paths of a subtree in the order of `ls -R`: a znode's children by name, then what is below the first
- * of them. Many requests are under way at a time. What changes meanwhile may be seen or not. Pins
- * (client/libzookeeper/acl_pins.h) are left out unless the walk starts at them. Main thread.
+ * Lists the paths of a subtree in the order of `ls -R`: first a znode's children, sorted by name,
+ * and then the descendants of each child in turn. Many requests are in flight at once, and
+ * concurrent changes may or may not be seen. The internal znodes that keep ACLs in use (pins, see
+ * client/libzookeeper/acl_pins.h) are left out unless the walk starts at them. Call these functions
+ * only on the main thread.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,16 +16,19 @@
 
 typedef void (*tree_paths_fn)(void *arg, const char *path);
 
-/* Calls fn for path and all below it. Returns ZOK or what failed, and then *failed is the path it
- * failed at, which the caller frees. watch leaves a child watch on each znode. */
+/* Calls fn for path and for each of its descendants. If watch is true, also sets a child watch on
+ * each znode. Returns ZOK or an error code. On an error, *failed is set to the path that caused it,
+ * and the caller frees that string. */
 int tree_paths_visit(struct client *c, const char *path, bool watch, tree_paths_fn fn, void *arg,
                      char **failed);
 
 struct path_list {
-    char **path; /* owned, with the strings */
+    char **path; /* owned: both the array and its strings */
     size_t count;
 };
-/* The same as a list, parents before their children; to be freed in any case. */
+/* Collects path and its descendants in *list, with parents before their children. The return value
+ * and *failed are as for tree_paths_visit. The caller must call path_list_free even after an
+ * error. */
 int tree_paths_list(struct client *c, const char *path, struct path_list *list, char **failed);
 void path_list_free(struct path_list *list);
 
