@@ -7,7 +7,8 @@
 
 #include "common/xalloc.h"
 
-/* Returns the canonical path of relative, seen from the directory of file, or NULL if it does not exist. */
+/* Resolves the path `relative` against the directory that contains `file`. Returns the canonical
+ * path, or NULL if it does not exist. */
 static char *resolve_beside(const char *file, const char *relative)
 {
     const char *slash = file != NULL ? strrchr(file, '/') : NULL;
@@ -22,7 +23,8 @@ static char *resolve_beside(const char *file, const char *relative)
 
 char *install_path_of_modules(const void *symbol)
 {
-    /* Beside the library, not the program: the loader already trusts that directory. */
+    /* Look for the modules next to the library rather than next to the program, because the dynamic
+     * loader already trusts the library's directory. */
     Dl_info library;
     if (dladdr(symbol, &library) == 0) {
         return NULL;

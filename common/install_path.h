@@ -2,14 +2,16 @@
 #ifndef COMMON_INSTALL_PATH_H
 #define COMMON_INSTALL_PATH_H
 
-/* Paths of files that are installed with the running program. They are found at run time, because the binary tarball works
- * wherever it is unpacked. The caller frees the results. */
+/* Locates files that are installed together with the running program. The paths are computed at run
+ * time, because the binary tarball must work wherever it is unpacked. The caller frees the returned
+ * strings. */
 
-/* Returns the directory with the binary tarball's SASL and OpenSSL modules. Returns NULL if the library that defines the symbol
- * is the system's, which finds its own modules. */
+/* Returns the directory that holds the SASL and OpenSSL modules shipped in the binary tarball.
+ * symbol is the address of a function in the library that will load the modules. Returns NULL if
+ * that library is the system's copy, which finds its own modules. */
 char *install_path_of_modules(const void *symbol);
 
-/* Returns where the package's documentation is, as text for --help. */
+/* Returns the location of the package's documentation, as text for the output of --help. */
 char *install_path_of_docs(const char *package);
 
 #endif

@@ -7,7 +7,8 @@
 
 #define THERE_IS(what, bytes) "there is a " what " (" bytes ") in this line; type the line again"
 
-/* As it is in a text that is not UTF-8, but what Windows calls ANSI: there it stands behind no other byte of a character. */
+/* Returns true if text contains a no-break space in Latin-1 or Windows "ANSI" encoding, which is
+ * the single byte 0xa0. In UTF-8, that byte always follows another non-ASCII byte. */
 static bool has_latin1_space(const char *text)
 {
     const char *at = strchr(text, 0xa0);

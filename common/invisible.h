@@ -2,10 +2,12 @@
 #ifndef COMMON_INVISIBLE_H
 #define COMMON_INVISIBLE_H
 
-/* Characters that an editor or a web page has put into a line that somebody copied, and that nobody sees, or takes for
- * others. Pure. */
+/* Detects characters that are invisible or look like other characters, such as no-break spaces and
+ * typographic quotes. They get into a line when a user copies it from an editor or a web page. This
+ * module is pure (it does no I/O). */
 
-/* Says in a constant string which of them is in the text of a line; NULL: none. */
+/* Searches a line of text for an invisible or look-alike character. Returns a constant message that
+ * names the character, or NULL if the line has none. */
 const char *invisible_find(const char *text);
 
 #endif

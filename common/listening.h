@@ -2,11 +2,12 @@
 #ifndef COMMON_LISTENING_H
 #define COMMON_LISTENING_H
 
-/* TCP sockets that listen as Java's do: 0.0.0.0 stands for all addresses, those of IPv6 too where the host has it. Any
- * thread. */
+/* Opens listening TCP sockets that behave like Java's: the address 0.0.0.0 means all addresses,
+ * including the IPv6 addresses if the host supports IPv6. Any thread may use this module. */
 #include <sys/socket.h>
 
-/* A descriptor, non-blocking and close-on-exec, or -errno. backlog: 0 or less: the system's maximum. */
+/* Opens a listening socket that is non-blocking and close-on-exec. Returns its descriptor, or
+ * -errno. A backlog of 0 or less selects the system's maximum. */
 int listening_open(const struct sockaddr *address, socklen_t len, int backlog);
 
 #endif

@@ -8,7 +8,8 @@
 
 #include "common/xalloc.h"
 
-/* The text in `TIME ERROR MODULE TEXT`; NULL: another line. */
+/* Returns the TEXT part of a log line of the form `TIME ERROR MODULE TEXT`, or NULL for any other
+ * line. */
 static const char *error_text(const char *line)
 {
     static const char level[] = " ERROR ";

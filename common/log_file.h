@@ -2,11 +2,13 @@
 #ifndef COMMON_LOG_FILE_H
 #define COMMON_LOG_FILE_H
 
-/* Reads the lines of log.h from a file: whoever starts a server tells by them why it has ended. */
+/* Reads a log file in the format that log.h writes. A program that starts a server uses this to
+ * find out why the server exited. */
 #include <sys/types.h>
 
-/* Returns the text of the last line of level ERROR that begins at this offset of the file or behind it, without
- * time, level and module. The caller frees it. NULL: there is none, or the file cannot be read. */
+/* Finds the last ERROR line that begins at or after the offset `from` in the log file. Returns its
+ * message without the time, level and module, or NULL if there is no such line or the file cannot
+ * be read. The caller frees the result. */
 char *log_file_last_error(const char *path, off_t from);
 
 #endif

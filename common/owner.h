@@ -3,13 +3,14 @@
 #define COMMON_OWNER_H
 
 /*
- * What root makes in a directory of another user belongs to that user, so that his programs can open it later. Nobody but
- * root can give files away: then these do nothing.
+ * Changes the owner of files that root creates in another user's directory, so that the programs of
+ * that user can open them later. Only root can give files away, so these functions do nothing when
+ * any other user calls them.
  */
 
-/* Gives path the owner and group of like. 0 or -errno. */
+/* Gives path the owner and group of the file `like`. Returns 0 or -errno. */
 int owner_copy(const char *path, const char *like);
-/* Gives path those of the directory that it lies in. 0 or -errno. */
+/* Gives path the owner and group of its parent directory. Returns 0 or -errno. */
 int owner_inherit(const char *path);
 
 #endif

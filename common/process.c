@@ -12,7 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Returns the length, or -1. */
+/* Reads a file into out as a string, and truncates each line to PROCESS_LINE_BYTES. Returns the
+ * string's length, or -1 on an error. */
 static ssize_t read_text(const char *path, char *out, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -36,8 +37,10 @@ static ssize_t read_text(const char *path, char *out, size_t size)
     return got >= 0 ? (ssize_t)len : -1;
 }
 
-/* In the /proc of another PID namespace, a pid names a different process. NSpid has one pid for each namespace from that of
- * /proc down to ours, and is absent on a kernel without PID namespaces. Once /proc is ours, it stays so. */
+/* Returns true if /proc belongs to our own PID namespace. In the /proc of another namespace, a pid
+ * would name a different process. The NSpid line lists one pid for each namespace from that of
+ * /proc down to ours, and is absent on a kernel without PID namespaces. A positive result is
+ * cached, because it does not change. */
 static bool is_proc_ours(void)
 {
     static atomic_bool is_ours;
@@ -115,7 +118,7 @@ static bool visit_descriptors(DIR *dir, int most, process_descriptor_fn see, voi
         char target[32];
         ssize_t len = readlinkat(dirfd(dir), e->d_name, target, sizeof(target) - 1);
         if (len < 0 && errno == ENOENT) {
-            continue; /* closed meanwhile */
+            continue; /* the descriptor has been closed in the meantime */
         }
         if (len < 0 || most-- <= 0) {
             return false;
@@ -151,7 +154,7 @@ int process_count_descriptors(pid_t pid)
 static bool visit_children(pid_t pid, DIR *threads, bool (*see)(void *arg, pid_t child), void *arg)
 {
     enum { ENTRIES_MAX = 128 };
-    bool is_listed = false; /* the kernel lists children */
+    bool is_listed = false; /* true once a thread's "children" file has been read */
     for (int count = 0; count < ENTRIES_MAX; count++) {
         errno = 0;
         const struct dirent *e = readdir(threads);

@@ -3,8 +3,9 @@
 #define COMMON_PROCESS_H
 
 /*
- * Other processes, by the number that a request tells. 0 is one outside of our PID namespace: nothing is known of it.
- * Any thread.
+ * Inspects other processes, mostly through /proc, given a pid such as the one in a FUSE request.
+ * The pid 0 stands for a process outside our PID namespace, about which nothing is known. Any
+ * thread may call these functions.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,43 +14,51 @@
 
 enum { PROCESS_LINE_BYTES = 512 };
 
-/* Reads as much of /proc/PID/FILE as fits. Each line is cut to PROCESS_LINE_BYTES, so that an unbounded one (Groups in status)
- * does not crowd out the rest. False: unknown. The process is gone, hidepid or a missing CAP_SYS_PTRACE hides it, or /proc belongs
- * to another PID namespace. */
+/* Reads as much of /proc/PID/FILE as fits in out. Each line is truncated to PROCESS_LINE_BYTES, so
+ * that a line of unbounded length (Groups in the status file) does not crowd out the rest. Returns
+ * false if the file is unavailable: the process has exited, hidepid or a missing CAP_SYS_PTRACE
+ * hides it, or /proc belongs to another PID namespace. */
 bool process_read(pid_t pid, const char *file, char *out, size_t size);
-/* The process that the thread belongs to; 0: not to be seen from here. */
+/* Returns the pid of the process that the thread belongs to, or 0 if /proc does not show it. */
 pid_t process_of_thread(pid_t thread);
-/* Does not need /proc. False for 0, too. */
+/* Returns true if the process exists, and false for the pid 0. This works without /proc. */
 bool process_is_alive(pid_t pid);
-/* Whether /proc/PID/comm says so. */
+/* Returns true if the process's name in /proc/PID/comm equals name. */
 bool process_is_named(pid_t pid, const char *name);
 
-/* Fields of /proc/PID/stat. */
+/* Selected fields of /proc/PID/stat. */
 struct process_stat {
     char name[64];
-    char state; /* R, S, T, Z ... */
+    char state; /* the state letter, such as R, S, T or Z */
     pid_t parent;
     pid_t group;
-    int64_t started_ticks; /* since the boot */
-    int64_t started_ms;    /* the same */
+    int64_t started_ticks; /* the start time, in clock ticks since boot */
+    int64_t started_ms;    /* the start time, in milliseconds since boot */
 };
 
-/* Parses the text of that file. False: the text is malformed. */
+/* Parses the contents of /proc/PID/stat. Returns false if the text is malformed. */
 bool process_parse_stat(const char *text, struct process_stat *out);
-/* False: unknown, as for process_read. */
+/* Reads and parses /proc/PID/stat. Returns false if the file is unavailable (see process_read) or
+ * malformed. */
 bool process_read_stat(pid_t pid, struct process_stat *out);
 
-/* Takes a descriptor, and the beginning of what it stands for: "/etc/hosts", "anon_inode:inotify". False ends the search. */
+/* The callback of process_each_descriptor. It receives a descriptor and the beginning of its link
+ * target in /proc, such as "/etc/hosts" or "anon_inode:inotify". It returns false to end the
+ * search. */
 typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);
-/* Calls see for the descriptors that it has open, lowest first, and for so many at most. True: see got them all,
- * or ended the search. False: unknown, because there are more or some cannot be read. */
+/* Calls the callback `see` for each open descriptor of the process, lowest first, but at most
+ * `most` times. Returns true if the callback received every descriptor or ended the search. Returns
+ * false if the process has more descriptors than that, or if some cannot be read. */
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg);
 
-/* Returns the number of its descriptors without visiting them; 0 if that is unknown, as before Linux 6.2. */
+/* Returns the number of descriptors that the process has open, without listing them. Returns 0 if
+ * the number is unavailable, as it is before Linux 6.2. */
 int process_count_descriptors(pid_t pid);
 
-/* Calls see for each child of any of its threads. True: see got them all, or ended the search by returning false. False:
- * unknown, because it has very many threads or children, or the kernel does not list them. */
+/* Calls the callback `see` for each child of any thread of the process. Returns true if the
+ * callback received every child, or ended the search by returning false. Returns false if the list
+ * is incomplete, because the process has too many threads or children, or because the kernel does
+ * not list them. */
 bool process_each_child(pid_t pid, bool (*see)(void *arg, pid_t child), void *arg);
 
 #endif

@@ -17,10 +17,11 @@ static int least(int a, int b)
     return a < b ? a : b;
 }
 
-/* Counts the letters that are wrong, missing, extra or swapped with the next one. Case is ignored. */
+/* Returns the edit distance between a and b: the number of letters that are wrong, missing, extra
+ * or swapped with a neighbour. Case is ignored. */
 static int count_mistakes(const char *a, int a_len, const char *b, int b_len)
 {
-    int rows[3][NAME_BYTES_MAX + 1]; /* for the last three letters of a */
+    int rows[3][NAME_BYTES_MAX + 1]; /* the last three rows of the edit-distance matrix */
     for (int j = 0; j <= b_len; j++) {
         rows[0][j] = j;
     }
@@ -47,7 +48,8 @@ void spelling_offer(struct spelling *s, const char *name)
     if (typed_len > NAME_BYTES_MAX || name_len > NAME_BYTES_MAX) {
         return;
     }
-    /* With two mistakes in a short word, half of it would be guessed. */
+    /* Allow only one mistake in a short name, because with two mistakes about half of the name
+     * would be a guess. */
     int allowed = typed_len > SHORT_NAME_BYTES ? 2 : 1;
     int mistakes = count_mistakes(s->typed, (int)typed_len, name, (int)name_len);
     if (mistakes <= allowed && (!s->best || mistakes < s->mistakes)) {

@@ -2,14 +2,17 @@
 #ifndef COMMON_SYSCALLS_H
 #define COMMON_SYSCALLS_H
 
-/* System calls that glibc wraps only from 2.36 on. Each is that of its manual page, and returns -1 with errno. */
+/* Wrappers for system calls that glibc provides only from version 2.36 on. Each wrapper behaves as
+ * the system call's manual page describes, and on failure returns -1 and sets errno. */
 #include <stddef.h>
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
 #include <unistd.h>
 
-/* From 2.36 on sys/mount.h has these definitions, and at first conflicts with the kernel's header. */
+/* From glibc 2.36 on, sys/mount.h defines the constants of the new mount API itself, and in the
+ * first such releases it conflicts with linux/mount.h. So include the kernel's header only if they
+ * are missing. */
 #ifndef FSPICK_CLOEXEC
 #include <linux/mount.h>
 #endif
@@ -40,7 +43,7 @@ static inline int sys_fspick(int dir_fd, const char *path, unsigned flags)
     return (int)syscall(SYS_fspick, dir_fd, path, flags);
 }
 
-/* For the commands without a value. */
+/* Calls fsconfig(2). This wrapper supports only the commands that take no value. */
 static inline int sys_fsconfig(int fd, unsigned command, const char *key)
 {
     return (int)syscall(SYS_fsconfig, fd, command, key, NULL, 0);

@@ -11,7 +11,8 @@
 
 #include "common/log.h"
 
-/* A name that starts with @ is in the abstract namespace. 0 or -errno. */
+/* Sends state as one datagram to the Unix socket `name`. A name that starts with @ is in the
+ * abstract namespace. Returns 0 or -errno. */
 static int send_state(const char *name, const char *state)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };

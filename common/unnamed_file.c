@@ -11,7 +11,7 @@
 int unnamed_file_open(const char *dir)
 {
     char *path = xasprintf("%s/tmp.XXXXXX", dir);
-    int fd = mkostemp(path, O_CLOEXEC); /* not O_TMPFILE, which NFS does not know */
+    int fd = mkostemp(path, O_CLOEXEC); /* O_TMPFILE is not used, because NFS lacks it */
     int err = -errno;
     if (fd >= 0) {
         unlink(path);

@@ -2,11 +2,14 @@
 #ifndef COMMON_UNNAMED_FILE_H
 #define COMMON_UNNAMED_FILE_H
 
-/* A file for what is needed once: it has no name, and is gone when it is closed, also by a crash. Any thread. */
+/* Creates temporary files that have no name. Such a file disappears when it is closed, even if the
+ * process crashes. Any thread may call these functions. */
 
-/* Opens one for reading and writing on the disk of dir. A descriptor or -errno. */
+/* Creates an unnamed file on the file system of dir, and opens it for reading and writing. Returns
+ * its descriptor, or -errno. */
 int unnamed_file_open(const char *dir);
-/* Returns the path by which this process can open it once more; the caller frees it. */
+/* Returns a path in /proc through which this process can reopen the file that fd refers to. The
+ * caller frees the path. */
 char *unnamed_file_path(int fd);
 
 #endif

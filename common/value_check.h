@@ -2,13 +2,16 @@
 #ifndef COMMON_VALUE_CHECK_H
 #define COMMON_VALUE_CHECK_H
 
-/* Checks on values in configuration files that have neither quoting nor trailing comments. Pure. */
+/* Checks values from configuration files whose syntax has neither quoting nor trailing comments.
+ * This module is pure (it does no I/O). */
 #include <stdbool.h>
 
-/* A constant warning if the value is quoted, ends in a comment or has an invisible character; otherwise NULL. */
+/* Returns a warning, as a constant string, if the value is quoted, ends in a comment or contains an
+ * invisible character. Otherwise returns NULL. */
 const char *value_warning(const char *value);
 
-/* Whether it is false, no, off or 0, in any case. Java reads every other text but `true` as false too, such as `yes`. */
+/* Returns true if the value is false, no, off or 0, ignoring case. Java differs: it reads every
+ * value other than `true` as false, even `yes`. */
 bool value_is_off(const char *value);
 
 #endif
