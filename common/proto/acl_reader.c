@@ -46,7 +46,8 @@ static bool starts_with(const char *at, const char *end, const char *prefix)
     return (size_t)(end - at) >= len && memcmp(at, prefix, len) == 0;
 }
 
-/* Whether a certificate's subject continues after this comma, or the comma is escaped in one. */
+/* Returns true if the comma is part of a certificate's subject, because it is escaped or is
+ * followed by another attribute, such as "OU=". */
 static bool is_in_subject(const char *comma, const char *end)
 {
     return comma[-1] == '\\' || starts_with(skip_name(skip(comma + 1, end, " "), end), end, "=");
@@ -65,7 +66,8 @@ static const char *find_entry_end(const char *at, const char *end)
     return at;
 }
 
-/* Servers accept almost any sasl id, so a second entry inside one would lock out both users. */
+/* Returns true if an id appears to contain another ACL entry. Servers accept almost any sasl id, so
+ * two entries that are mistaken for one would lock out both users. */
 static bool contains_entry(const char *id, const char *end)
 {
     static const char *const schemes[] = { "world:", "auth:", "digest:", "ip:", "sasl:", "x509:" };

@@ -3,13 +3,17 @@
 #define COMMON_PROTO_ACL_READER_H
 
 /*
- * Reads ACL text for the mount and zkcli: entries `scheme:id:perms`, separated by commas or line ends (LF, CRLF, CR).
- * Spaces around an entry, empty entries, lines that start with # and a byte-order mark are skipped.
+ * Parses ACLs in text form for the mount and zkcli. Each entry has the form `scheme:id:perms`, and
+ * entries are separated by commas or line ends (LF, CRLF or CR). The parser skips spaces around an
+ * entry, empty entries, lines that start with #, and a byte-order mark.
  *
- * The scheme ends at the first colon and the perms start after the last, so an id may contain colons (digest, IPv6). It may
- * also contain commas (x509): a comma separates entries only after two colons, and not before `TYPE=`.
+ * The scheme ends at the first colon and the permissions start after the last colon, so an id may
+ * contain colons, as digest and IPv6 ids do. An id may also contain commas, as x509 ids do: a comma
+ * ends an entry only after two colons and, in an x509 entry, only if it is neither escaped nor
+ * followed by `TYPE=`.
  *
- * acl_perms_format also serves the audit log. Pure; allocates nothing.
+ * The audit log also uses acl_perms_format. This module is pure (it does no I/O), and allocates no
+ * memory.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -26,30 +30,33 @@ enum acl_fault {
 struct acl_reader {
     const char *pos; /* borrowed */
     const char *end;
-    size_t count; /* of entries so far */
-    int line;     /* of the current entry, from 1 */
-    /* The current entry, which starts with its scheme; not NUL-terminated. */
+    size_t count; /* the number of entries read so far */
+    int line;     /* the line number of the current entry, counted from 1 */
+    /* The text of the current entry, which starts with its scheme. It is not NUL-terminated. */
     const char *entry;
     size_t entry_len;
     size_t scheme_len;
     const char *id;
     size_t id_len;
     int32_t perms;
-    /* After a failure: */
+    /* These fields are set when acl_reader_next fails. */
     enum acl_fault fault;
-    char letter; /* for ACL_FAULT_PERMS */
+    char letter; /* the invalid permission letter, for ACL_FAULT_PERMS */
 };
 
 void acl_reader_init(struct acl_reader *r, const char *text, size_t len);
-/* 1: the reader is at the next entry; 0: the end; -1: r->fault at r->line. A text without entries is a fault. */
+/* Parses the next entry. Returns 1 if there is an entry, 0 at the end of the text, or -1 on an
+ * error, which r->fault and r->line describe. A text without any entries is an error. */
 int acl_reader_next(struct acl_reader *r);
-/* A constant string. */
+/* Returns the error message for fault, as a constant string. */
 const char *acl_fault_text(enum acl_fault fault);
-/* NULL if the text is valid; otherwise a constant string with the first fault, which is in *line. */
+/* Validates an ACL text. Returns NULL if it is valid. Otherwise returns a constant message for the
+ * first error, and sets *line to the line of that error. */
 const char *acl_find_fault(const char *text, size_t len, int *line);
 
 enum { ACL_PERMS_BYTES = 6 };
-/* Writes the letters of perms in zkCli's order, with a NUL; returns out. */
+/* Writes the permission letters of perms to out as a string, in zkCli's order ("cdrwa"). Returns
+ * out. */
 char *acl_perms_format(int32_t perms, char out[ACL_PERMS_BYTES]);
 
 #endif

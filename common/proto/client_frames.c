@@ -4,7 +4,8 @@
 #include "common/proto/opcode.h"
 #include "common/proto/records.h"
 
-/* Returns an offset from the head, which stays valid when the buffer moves its content down. */
+/* Appends a placeholder for a frame's length, and returns its offset. The offset is relative to the
+ * buffer's head, so it stays valid when the buffer is compacted. */
 static size_t reserve_length(struct buf *out)
 {
     size_t begin = buf_readable(out);

@@ -37,7 +37,7 @@ static void put_escape(struct buf *out, int32_t c)
     }
 }
 
-/* The inside of a JSON string. NUL and what is not UTF-8 become U+FFFD. */
+/* Appends s, escaped for use inside a JSON string. NUL bytes and invalid UTF-8 become U+FFFD. */
 static void put_escaped(struct buf *out, struct slice s)
 {
     if (s.len <= 0) {
@@ -144,7 +144,9 @@ bool export_acl_is_exact(struct vec acl)
 
 void export_put_acl(struct buf *out, struct vec acl)
 {
-    if (acl.count <= 0) { /* which permits everything, and which no create accepts */
+    /* An empty ACL permits everything, but a create would reject it, so write the equivalent open
+     * ACL. */
+    if (acl.count <= 0) {
         buf_append_str(out, "[\"world:anyone:cdrwa\"]");
         return;
     }
@@ -204,7 +206,8 @@ void export_put_end(struct buf *out)
     buf_append_str(out, "{\"end\":true}\n");
 }
 
-/* Clients are shown cversion = 2 * creations - children, in 32 bits. */
+/* Clients see cversion as 2 * (children ever created) - (current children), in 32-bit arithmetic.
+ * This function solves that equation for the number of children ever created. */
 int32_t export_sequence(int32_t cversion, int32_t num_children)
 {
     return (int32_t)(((uint32_t)cversion + (uint32_t)num_children) / 2);

@@ -3,15 +3,18 @@
 #define COMMON_PROTO_EXPORT_H
 
 /*
- * Writes a subtree as JSON Lines, in the format of docs/dev/export.md. Equal subtrees give equal bytes, whether they are
- * read from a session or from a server's tree. Pure.
+ * Writes a subtree as JSON Lines, in the export format of docs/dev/export.md. Equal subtrees
+ * produce identical bytes, whether they are read through a client session or directly from a
+ * server's tree. This module is pure (it does no I/O).
  *
- * An export is export_put_header, a record for each znode in the order of export_compare_paths, and export_put_end. That order
- * is depth-first, a parent before its children, siblings sorted by their bytes. Paths are relative to the exported znode,
- * which is "/" (export_relative_path).
+ * To write an export, call export_put_header, then append one record for each znode in the order of
+ * export_compare_paths, and finally call export_put_end. That order is depth-first: a parent
+ * precedes its children, and siblings are sorted bytewise by name. Paths are relative to the root
+ * of the export, whose own path is "/" (see export_relative_path).
  *
- * The caller leaves out ephemerals (ephemeral_owner != 0 in the Stat that a client is shown) and, unless the export starts
- * there, the subtrees EXPORT_SYSTEM_PATH and PIN_ROOT.
+ * The caller must leave out ephemeral znodes, which have a nonzero ephemeral_owner in the Stat that
+ * clients see. It must also leave out the subtrees EXPORT_SYSTEM_PATH and PIN_ROOT, unless the
+ * export starts there.
  */
 #include "common/proto/pin_path.h"
 #include "common/proto/records.h"
@@ -21,33 +24,44 @@
 #define EXPORT_SYSTEM_PATH "/zookeeper"
 
 struct export_znode {
-    struct slice path; /* relative */
+    struct slice path; /* relative to the root of the export */
     struct slice data;
-    struct vec acl;   /* of struct acl, as getACL returns it */
-    int32_t sequence; /* export_sequence */
+    struct vec acl;   /* the struct acl entries, as getACL returns them */
+    int32_t sequence; /* the sequence counter; see export_sequence */
 };
 
 void export_put_header(struct buf *out);
-/* Returns false if the record's ACL is not the znode's: an id is masked (digest:user:x), or is not UTF-8. */
+/* Appends the record of a znode. Returns false if the record cannot reproduce the znode's ACL,
+ * because the server has masked an id (digest:user:x) or an id is not UTF-8. */
 bool export_put_znode(struct buf *out, const struct export_znode *znode);
-/* The record of a znode that may not be read. It has no records below it. */
+/* Appends the record of a znode that the session has no permission to read. The export must not
+ * contain records for the znode's descendants. */
 void export_put_unreadable(struct buf *out, struct slice path);
 void export_put_end(struct buf *out);
 
-/* Returns the number that the next sequential child gets, from the Stat that a client is shown. */
+/* Returns the number that a znode's next sequential child will get. The arguments come from the
+ * znode's Stat as clients see it. */
 int32_t export_sequence(int32_t cversion, int32_t num_children);
-/* Returns the part of path below root, or "/". The root of the tree may be "" or "/" in both. */
+/* Returns path relative to root, or "/" if path is root itself. Both arguments may spell the root
+ * of the whole tree as "" or as "/". */
 struct slice export_relative_path(struct slice root, struct slice path);
-/* Compares as memcmp does. It also sorts the names of siblings. */
+/* Compares two paths in the sort order of an export, and returns a negative, zero or positive
+ * number as memcmp does. It can also compare the bare names of siblings. */
 int export_compare_paths(struct slice a, struct slice b);
 
-/* Returns the entry without what depends on the reader: the masking of a metadata entry. The id may then point into scratch. */
+/* Returns the ACL entry in a form that does not depend on who read it. A server masks the end of a
+ * POSIX metadata entry's id for some sessions, and this function restores it. The returned id may
+ * point into scratch. */
 struct acl export_normalize_entry(struct acl entry, struct buf *scratch);
-/* Whether no id of the ACL is masked or has bytes that an export cannot hold. */
+/* Returns true if an export can reproduce the ACL exactly, which requires that no id is masked by
+ * the server or contains NUL or invalid UTF-8. */
 bool export_acl_is_exact(struct vec acl);
-/* Whether s, which is not empty, is UTF-8 without control characters other than tab and line ends. */
+/* Returns true if s is UTF-8 and has no control characters other than tab, CR and LF. s must not be
+ * empty. */
 bool export_is_text(struct slice s);
-/* Append JSON values as records have them. export_put_data appends a member, `"data":...` or `"base64":...`. */
+/* These three functions append JSON in the form that an export's records use. export_put_string and
+ * export_put_acl append a value, and export_put_data appends a key with its value: `"data":...` or
+ * `"base64":...`. */
 void export_put_string(struct buf *out, struct slice s);
 void export_put_acl(struct buf *out, struct vec acl);
 void export_put_data(struct buf *out, struct slice data);

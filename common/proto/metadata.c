@@ -29,7 +29,7 @@ bool metadata_is_entry(const char *scheme, const char *id)
     return digits > 0 && id[4 + digits] == ';';
 }
 
-/* Advances *at past the word, if it is there. */
+/* If the text at *at starts with word, advances *at past the word and returns true. */
 static bool take_word(const char **at, const char *word)
 {
     bool is_there = strncmp(*at, word, strlen(word)) == 0;
@@ -48,7 +48,8 @@ static bool take_number(const char **at, int base, uint32_t max, uint32_t *out)
     return *at > first && number <= max;
 }
 
-/* Parses the optional fields that follow the gid. False: they are malformed. */
+/* Parses the optional type and device fields that follow the gid. Returns false if they are
+ * malformed. */
 static bool take_type(const char **at, struct metadata *m)
 {
     for (int type = METADATA_LINK; type < METADATA_TYPE_COUNT && !m->type; type++) {
@@ -77,7 +78,8 @@ struct metadata metadata_parse(const char *id, int32_t perms)
                take_number(&id, 10, UINT32_MAX - 1, &m.uid) && take_word(&id, ";gid=") &&
                take_number(&id, 10, UINT32_MAX - 1, &m.gid) && take_type(&id, &m);
     m.mode = (uint16_t)mode;
-    /* A server masks the part after the colon for readers without the admin permission. */
+    /* The id ends in ":-", but a server masks that as ":x" for clients without the admin
+     * permission. */
     is_valid = is_valid && perms == 0 && (strcmp(id, ":-") == 0 || strcmp(id, ":x") == 0);
     return is_valid ? m : (struct metadata){ .state = METADATA_INVALID };
 }

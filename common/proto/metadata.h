@@ -3,11 +3,12 @@
 #define COMMON_PROTO_METADATA_H
 
 /*
- * A znode's POSIX metadata: mode, owner and type. It is stored as one ACL entry that grants nothing:
+ * Parses and formats a znode's POSIX metadata: its mode, owner and file type. The metadata is
+ * stored as one ACL entry that grants no permissions:
  *
  *      digest:zkfs1;mode=0640;uid=0;gid=33:-
  *
- * docs/dev/metadata.md defines the format. Pure.
+ * docs/dev/metadata.md defines the format. This module is pure (it does no I/O).
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,22 +16,24 @@
 #define METADATA_SCHEME "digest"
 
 enum {
-    METADATA_TEXT_SIZE = 96,   /* holds any id or description, and a NUL */
-    METADATA_ENTRY_BYTES = 84, /* the size of a file's entry on the wire, at most */
+    METADATA_TEXT_SIZE = 96,   /* enough for any id or description, including the NUL */
+    METADATA_ENTRY_BYTES = 84, /* the maximum size of a file's metadata entry on the wire */
     METADATA_MINOR_BITS = 20,
 };
 
-/* The takeover state has these numbers. */
+/* Do not renumber these values: they are stored in the state that a mount's daemon hands over to
+ * its successor. */
 enum metadata_state {
-    METADATA_UNKNOWN, /* the ACL has not been read, or may not be */
+    METADATA_UNKNOWN, /* the ACL has not been read yet, or the session may not read it */
     METADATA_NONE,
     METADATA_VALID,
-    METADATA_INVALID, /* malformed, or of a later version */
+    METADATA_INVALID, /* the entry is malformed, or has a later format version */
 };
 
-/* The takeover state has these numbers too. */
+/* Do not renumber these types: their values are stored in the state that a mount's daemon hands
+ * over to its successor. */
 enum metadata_type {
-    METADATA_PLAIN, /* a regular file or a directory, as the znode's data and children decide */
+    METADATA_PLAIN, /* a regular file or a directory, depending on the znode's data and children */
     METADATA_LINK,
     METADATA_FIFO,
     METADATA_SOCKET,
@@ -40,13 +43,15 @@ enum metadata_type {
 };
 
 struct metadata {
-    uint8_t state; /* enum metadata_state; the rest is zero unless METADATA_VALID */
+    /* An enum metadata_state. All other fields are zero unless the state is METADATA_VALID. */
+    uint8_t state;
     uint8_t type;  /* enum metadata_type */
     uint16_t mode; /* at most 07777 */
     uint32_t uid;
     uint32_t gid;
-    uint32_t device; /* major << METADATA_MINOR_BITS | minor; 0 for other types */
-    /* The mode is a file's. If the znode becomes a directory, it has an x bit for each r bit. */
+    uint32_t device; /* major << METADATA_MINOR_BITS | minor for a device, otherwise 0 */
+    /* True if the mode was meant for a file. If the znode becomes a directory, it then gets an x
+     * (search) bit for each r bit. */
     bool implies_search;
 };
 
@@ -65,22 +70,23 @@ static inline uint32_t metadata_minor(const struct metadata *m)
     return m->device & ((1U << METADATA_MINOR_BITS) - 1);
 }
 
-/* Whether both have the same type and device number. */
+/* Returns true if a and b have the same file type and device number. */
 static inline bool metadata_has_same_type(const struct metadata *a, const struct metadata *b)
 {
     return a->type == b->type && a->device == b->device;
 }
 
-/* Whether the ACL entry is metadata of any version, valid or not. */
+/* Returns true if the ACL entry is a metadata entry of any format version, even a malformed one. */
 bool metadata_is_entry(const char *scheme, const char *id);
 
-/* Parses such an entry. The result is METADATA_VALID or METADATA_INVALID. */
+/* Parses an ACL entry for which metadata_is_entry is true. The state of the result is
+ * METADATA_VALID or METADATA_INVALID. */
 struct metadata metadata_parse(const char *id, int32_t perms);
 
-/* Formats the entry's id for valid metadata. */
+/* Formats the id of the ACL entry that stores m, which must be valid metadata. */
 void metadata_format(const struct metadata *m, char out[METADATA_TEXT_SIZE]);
 
-/* Formats a parsed entry for people, such as "rw-r----- (0640), uid 0, gid 33". */
+/* Formats parsed metadata as human-readable text, such as "rw-r----- (0640), uid 0, gid 33". */
 void metadata_describe(const struct metadata *m, char out[METADATA_TEXT_SIZE]);
 
 bool metadata_is_equal(const struct metadata *a, const struct metadata *b);

@@ -5,7 +5,8 @@
 
 #include "common/proto/utf8.h"
 
-/* ZooKeeper checks UTF-16 units, so it refuses everything beyond the Basic Multilingual Plane as surrogates. */
+/* Returns true if a path must not contain the code point c. ZooKeeper checks UTF-16 code units and
+ * forbids surrogates, so it rejects every character outside the Basic Multilingual Plane. */
 static bool is_forbidden(int32_t c)
 {
     return c < 0x20 || (c >= 0x7f && c <= 0x9f) || (c >= 0xd800 && c <= 0xf8ff) || c >= 0xfff0;
@@ -32,7 +33,7 @@ enum path_fault path_find_name_fault(struct slice name)
     return fault;
 }
 
-/* The components of a path that starts with a slash and does not end with one. */
+/* Validates each component of a path that starts with a slash and does not end with one. */
 static enum path_fault find_component_fault(struct slice path, int32_t *index)
 {
     const uint8_t *end = path.data + path.len;
@@ -51,7 +52,8 @@ static enum path_fault find_component_fault(struct slice path, int32_t *index)
             name = at < end ? ++at : end;
         }
         if (fault != PATH_VALID) {
-            *index = fault == PATH_RELATIVE_NAME ? i - 1 : i; /* Java points at the last dot */
+            /* For "." and "..", the Java client reports the position of the last dot. */
+            *index = fault == PATH_RELATIVE_NAME ? i - 1 : i;
             return fault;
         }
     }

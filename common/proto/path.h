@@ -2,7 +2,8 @@
 #ifndef COMMON_PROTO_PATH_H
 #define COMMON_PROTO_PATH_H
 
-/* Znode paths ("/", "/a", "/a/b") and ZooKeeper's rules for them, for the server, the mount and zkcli. Pure. */
+/* Validates and splits znode paths ("/", "/a", "/a/b") by ZooKeeper's rules, for the server, the
+ * mount and zkcli. This module is pure (it does no I/O). */
 #include <stdbool.h>
 
 #include "common/proto/wire.h"
@@ -18,25 +19,28 @@ enum path_fault {
     PATH_BAD_CHARACTER, /* a control character, U+E000-U+F8FF, or U+FFF0 and above */
 };
 
-/* Returns the first fault, in the order of the Java client's checks. *index is the position, in characters, of a
- * fault inside a component. */
+/* Validates a path, with the same checks in the same order as the Java client. Returns the first
+ * fault, or PATH_VALID. If the fault is within a component, *index is set to its position in the
+ * path, counted in characters. */
 enum path_fault path_find_fault(struct slice path, int32_t *index);
 bool path_is_valid(struct slice path);
 
-/* Checks one component of a path. PATH_NOT_UTF8 takes precedence over other faults. */
+/* Validates one component of a path. If the name has several faults, PATH_NOT_UTF8 takes
+ * precedence. */
 enum path_fault path_find_name_fault(struct slice name);
 
-/* Splits the path at its last slash; the parent of a top-level node is "". False if there is no slash. The parent is
- * not validated: one that is missing is NO_NODE, whatever it looks like. */
+/* Splits the path at its last slash into a parent and a name. The parent of a top-level node is "".
+ * Returns false if the path has no slash. The parent is not validated, because a parent that does
+ * not exist results in NO_NODE even if its path is malformed. */
 bool path_split(struct slice path, struct slice *parent, struct slice *name);
 
-/* Returns the path with the root as "", which is how path_split and snapshots spell it. */
+/* Returns path unchanged, except that the root becomes "", as path_split and snapshots spell it. */
 struct slice path_normal(struct slice path);
 
-/* Returns the path with the root as "/", which is how clients spell it. */
+/* Returns path unchanged, except that the root becomes "/", as clients spell it. */
 struct slice path_for_client(struct slice path);
 
-/* Whether path is below dir, as "/a/b" is below "/a". dir has no trailing slash. */
+/* Returns true if path is below dir, as "/a/b" is below "/a". dir must not end with a slash. */
 bool path_is_below(struct slice path, const char *dir);
 
 #endif

@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-/* Decodes the UTF-8 character at *at and moves past it; -1 if it is not well-formed. */
+/* Decodes the UTF-8 character at *at, and advances *at past it. Returns the code point, or -1 if
+ * the character is malformed. */
 static inline int32_t utf8_next(const uint8_t **at, const uint8_t *end)
 {
     static const int32_t smallest[] = { 0, 0x80, 0x800, 0x10000 };
