@@ -10,7 +10,8 @@
 #include "common/clock.h"
 #include "common/xalloc.h"
 
-/* The handshake has judged the dates of the certificates. check_dates judges those of the CRL. */
+/* An OpenSSL verify callback that ignores errors about validity dates. The TLS handshake has
+ * already checked the dates of the certificates, and check_dates checks the dates of the CRL. */
 static int on_verified(int ok, X509_STORE_CTX *ctx)
 {
     int error = X509_STORE_CTX_get_error(ctx);
@@ -22,7 +23,9 @@ static int on_verified(int ok, X509_STORE_CTX *ctx)
     return ok;
 }
 
-/* OpenSSL tolerates no clock skew, and accepts a CRL without nextUpdate forever. */
+/* Checks that the CRL is currently valid, and returns X509_V_OK or an X509_V_ERR code. This
+ * replaces OpenSSL's own check, which tolerates no clock skew and accepts a CRL without nextUpdate
+ * forever. */
 static int check_dates(const X509_CRL *list)
 {
     time_t latest = clock_wall_ms() / 1000 + REVOCATION_SKEW_S;
@@ -38,8 +41,9 @@ static int check_dates(const X509_CRL *list)
                : X509_V_ERR_CRL_HAS_EXPIRED;
 }
 
-/* Has OpenSSL verify the certificate below its issuer with this list alone, which includes whether the list is the
- * issuer's, in time, and about such certificates. */
+/* Verifies the certificate against its issuer and this one CRL. This includes checking that the
+ * issuer signed the CRL, that the CRL is current, and that its scope covers the certificate.
+ * Returns X509_V_OK or an X509_V_ERR code. */
 static int verify(X509 *certificate, X509 *issuer, X509_CRL *list)
 {
     int error = check_dates(list);
@@ -68,15 +72,18 @@ static int verify(X509 *certificate, X509 *issuer, X509_CRL *list)
     return error;
 }
 
-/* A stale proxy or a replay must not undo a revocation. */
+/* Returns true if the cached CRL is still valid and is newer than the downloaded list. This keeps a
+ * stale proxy or a replayed response from undoing a revocation. */
 static bool is_superseded(const X509_CRL *list, const X509_CRL *cached)
 {
     return cached && check_dates(cached) == X509_V_OK &&
            ASN1_TIME_compare(X509_CRL_get0_lastUpdate(list), X509_CRL_get0_lastUpdate(cached)) < 0;
 }
 
-/* A download replaces the cached CRL only after it is verified. Returns the CRL to use, which the caller frees; if there
- * is no good one, the download, whose verification yields the error to report. */
+/* Returns the CRL to use for url, or NULL, and downloads it again if that is due. The caller frees
+ * the result. A downloaded CRL replaces the cached CRL only after it has been verified. If the
+ * download is invalid and nothing is cached, the download is returned anyway, so that the caller's
+ * verification yields the error to report. */
 static X509_CRL *current_list(struct revocation_cache *a, const char *url, X509 *certificate,
                               X509 *issuer)
 {
@@ -87,7 +94,9 @@ static X509_CRL *current_list(struct revocation_cache *a, const char *url, X509 
     }
     X509_CRL *fetched = revocation_cache_fetch_crl(a, url);
     int error = fetched ? verify(certificate, issuer, fetched) : X509_V_ERR_UNABLE_TO_GET_CRL;
-    X509_CRL_free(cached); /* another thread may have fetched a newer one meanwhile */
+    /* Look up the cached CRL again, because another thread may have fetched a newer CRL in the
+     * meantime. */
+    X509_CRL_free(cached);
     cached = revocation_cache_find_crl(a, url, issuer, &is_due);
     bool is_good =
         (error == X509_V_OK || error == X509_V_ERR_CERT_REVOKED) && !is_superseded(fetched, cached);
@@ -127,11 +136,12 @@ static enum revocation_status look_at(struct revocation_cache *a, const char *ur
     return error == X509_V_ERR_CERT_REVOKED ? REVOCATION_REVOKED : REVOCATION_UNKNOWN;
 }
 
-/* ---- where they are -------------------------------------------------------------------------- */
+/* ---- distribution points --------------------------------------------------------------------- */
 
 enum { URLS_MAX = 16 };
 
-/* Each leads to a list of the same authority. Borrowed from points. */
+/* Stores the URLs of the CRL distribution points in urls, and returns their number. Each URL leads
+ * to a CRL of the same CA. The strings are borrowed from points. */
 static size_t find_urls(const CRL_DIST_POINTS *points, const char *urls[URLS_MAX])
 {
     enum { FULL_NAME = 0 };
@@ -156,7 +166,7 @@ static CRL_DIST_POINTS *points_of(const X509 *certificate)
     return X509_get_ext_d2i(certificate, NID_crl_distribution_points, NULL, NULL);
 }
 
-/* One that can be had is enough. */
+/* Tries the certificate's CRL URLs in order, and stops at the first that yields a usable CRL. */
 enum revocation_status crl_look_up(struct revocation_cache *a, X509 *certificate, X509 *issuer,
                                    const char **why)
 {

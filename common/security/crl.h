@@ -2,13 +2,16 @@
 #ifndef COMMON_SECURITY_CRL_H
 #define COMMON_SECURITY_CRL_H
 
-/* Certificate revocation lists (CRL, RFC 5280), from the distribution points that a certificate names. */
+/* Checks certificates against certificate revocation lists (CRLs, RFC 5280), which are downloaded
+ * from the distribution points that each certificate names. */
 #include "common/security/revocation_cache.h"
 
-/* Looks the certificate up in its issuer's CRLs. If the status is unknown, *why is the cause, a static string. */
+/* Looks up the certificate in its issuer's CRLs, and returns its revocation status. If the status
+ * is unknown, *why is set to a static string that gives the cause. */
 enum revocation_status crl_look_up(struct revocation_cache *a, X509 *certificate, X509 *issuer,
                                    const char **why);
-/* Returns the certificate's distribution point if it has no supported one, else NULL. The caller frees it. */
+/* If the certificate names CRL distribution points but none of them is an http or https URL,
+ * returns the first URL, which the caller frees. Otherwise returns NULL. */
 char *crl_find_unreadable(const X509 *certificate);
 
 #endif

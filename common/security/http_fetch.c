@@ -19,7 +19,7 @@
 struct line {
     int fd;
     int64_t deadline_ms;
-    const atomic_bool *is_stopping; /* looked at every LOOK_MS */
+    const atomic_bool *is_stopping; /* checked every LOOK_MS milliseconds while waiting */
 };
 
 enum { LOOK_MS = 100, REDIRECTS_MAX = 5 };
@@ -35,7 +35,7 @@ static bool wait_for(const struct line *l, short events)
     return false;
 }
 
-/* ---- the BIO between OpenSSL and the socket --------------------------------------------------- */
+/* ---- the BIO between OpenSSL and the socket -------------------------------------------------- */
 
 static int on_read(BIO *bio, char *to, int size)
 {
@@ -68,7 +68,7 @@ static BIO_METHOD *line_method(void)
     return m;
 }
 
-/* ---- a request ------------------------------------------------------------------------------- */
+/* ---- sending a request ----------------------------------------------------------------------- */
 
 static bool connect_to(struct line *l, const struct addrinfo *address)
 {
@@ -102,8 +102,10 @@ static bool dial(struct line *l, const char *host, int port)
     return ok;
 }
 
-/* Puts TLS between HTTP and the line. Whose certificate that is does not matter: what an authority tells is signed, and plain
- * HTTP proves no more. NULL: out of memory; line is the caller's then. */
+/* Pushes a TLS BIO on top of the socket's BIO, `line`, and returns the chain. The server's
+ * certificate is deliberately not verified, because CRLs and OCSP responses are signed, and plain
+ * HTTP does not authenticate the server either. Returns NULL if memory runs out, in which case the
+ * caller still owns `line`. */
 static BIO *add_tls(BIO *line, const char *host)
 {
     SSL *ssl = NULL;
@@ -118,7 +120,9 @@ static BIO *add_tls(BIO *line, const char *host)
     return NULL;
 }
 
-/* Reads len bytes, or until the end of the stream if len is 0. A truncated body fails when it is decoded. */
+/* Reads a response body of len bytes, or up to the end of the stream if len is 0. Returns NULL if
+ * the body exceeds bytes_max. A truncated body is not detected here, but fails when it is
+ * decoded. */
 static BIO *read_body(BIO *stream, size_t len, size_t bytes_max)
 {
     char chunk[16 * 1024];
@@ -138,7 +142,9 @@ static BIO *read_body(BIO *stream, size_t len, size_t bytes_max)
     return body;
 }
 
-/* Over line, which is connected. *location is set by a redirect, and freed with OPENSSL_free. */
+/* Sends the request over the connected BIO `line`, and returns the response body or NULL. If the
+ * response is a redirect, *location is set to its target, which the caller frees with
+ * OPENSSL_free. */
 static BIO *transfer(const struct http_fetch_request *r, BIO *line, bool is_tls, const char *host,
                      const char *port, const char *path, char **location)
 {
@@ -195,7 +201,8 @@ static BIO *ask_once(const struct http_fetch_request *r, const char *url, int64_
     return answer;
 }
 
-/* The URL to which location refers, which the caller frees. NULL: it has another scheme. */
+/* Resolves a redirect's location against url. Returns the absolute URL, which the caller frees, or
+ * NULL if the redirect changes the scheme. */
 static char *resolve_location(const char *url, const char *location)
 {
     const char *separator = strstr(url, "://");

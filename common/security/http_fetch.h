@@ -3,8 +3,9 @@
 #define COMMON_SECURITY_HTTP_FETCH_H
 
 /*
- * One blocking HTTP or HTTPS request with a deadline, for CRLs and OCSP. OpenSSL implements the protocol; the waiting is
- * done here, because OpenSSL's select(2) cannot handle descriptors above 1023. Thread-safe.
+ * Performs one blocking HTTP or HTTPS request with a deadline, to download a CRL or query an OCSP
+ * responder. OpenSSL implements the protocol, but this module waits for the socket itself, because
+ * OpenSSL uses select(2), which cannot handle descriptors above 1023. This module is thread-safe.
  */
 #include <openssl/bio.h>
 #include <stdatomic.h>
@@ -12,18 +13,21 @@
 
 struct http_fetch_request {
     const char *url;
-    BIO *body;             /* for a POST; NULL: a GET */
-    const char *body_type; /* as Content-Type */
-    const char *type;      /* of the response; NULL: any */
-    size_t bytes_max;      /* of the response */
-    int wait_ms;           /* total; connecting takes at most HTTP_FETCH_CONNECT_MS of it */
-    const atomic_bool *is_stopping; /* cancels the request */
+    BIO *body;             /* the body of a POST, or NULL for a GET */
+    const char *body_type; /* the Content-Type of the body */
+    const char *type;      /* the required Content-Type of the response, or NULL for any */
+    size_t bytes_max;      /* the maximum size of the response */
+    /* The timeout for the whole request. Connecting may use at most HTTP_FETCH_CONNECT_MS of this
+     * time. */
+    int wait_ms;
+    const atomic_bool *is_stopping; /* setting this flag cancels the request */
 };
 
 enum { HTTP_FETCH_CONNECT_MS = 3000 };
 
-/* Returns the response body, which the caller frees, or NULL. The response to a POST must be DER. That to a GET can be
- * rewound with BIO_reset. A GET follows up to five redirects (301, 302) that keep the scheme, as Java does. */
+/* Sends the request. Returns the response body, which the caller frees, or NULL on failure. The
+ * response to a POST must be DER. The response to a GET can be rewound with BIO_reset. As in Java,
+ * a GET follows up to five redirects (301, 302), provided that they keep the URL's scheme. */
 BIO *http_fetch(const struct http_fetch_request *r);
 
 #endif

@@ -9,14 +9,14 @@
 #include "common/byte_order_mark.h"
 #include "common/xalloc.h"
 
-/* TOKEN_MARK is any other single character. */
+/* TOKEN_MARK is a single character, such as '{' or ';', that begins no other kind of token. */
 enum token { TOKEN_END, TOKEN_WORD, TOKEN_QUOTED, TOKEN_MARK, TOKEN_UNCLOSED };
 
 struct parser {
     char *at;
     char *end;
-    int line; /* of at */
-    /* The token at hand. */
+    int line; /* the line number of the position `at` */
+    /* The next four fields describe the current token. */
     enum token token;
     int token_line;
     char *start;
@@ -25,7 +25,7 @@ struct parser {
     char **error;
 };
 
-/* Where a token stands, which has no end yet. */
+/* The position and length of a token in the text. The token is not NUL-terminated yet. */
 struct piece {
     char *start;
     size_t len;
@@ -44,7 +44,8 @@ static bool continues_word(char c)
     return begins_word(c) || (c >= '0' && c <= '9') || c == '.' || c == '-';
 }
 
-/* Any slash begins one. */
+/* Skips a comment. As in Java, any slash begins a comment, which runs to the end of the line unless
+ * an asterisk follows the slash. */
 static void skip_comment(struct parser *p)
 {
     if (p->end - p->at < 2 || p->at[1] != '*') {
@@ -75,7 +76,7 @@ static void skip_blanks(struct parser *p)
     }
 }
 
-/* Up to three octal digits. */
+/* Consumes an octal escape of up to three digits, and returns the byte that it stands for. */
 static char take_octal(struct parser *p)
 {
     int value = 0;
@@ -86,7 +87,7 @@ static char take_octal(struct parser *p)
     return (char)value;
 }
 
-/* What stands behind a backslash. */
+/* Consumes the escape sequence after a backslash, and returns the character that it stands for. */
 static char take_escaped(struct parser *p)
 {
     static const char letters[] = "abfnrtv";
@@ -102,7 +103,8 @@ static char take_escaped(struct parser *p)
     return c;
 }
 
-/* Takes the escapes out in place: the text only becomes shorter. */
+/* Reads a quoted string as the current token. Its escapes are decoded in place, which is safe
+ * because decoding only shortens the text. */
 static void take_quoted(struct parser *p)
 {
     char *out = ++p->at;
@@ -143,7 +145,8 @@ static void next_token(struct parser *p)
 
 /* ---- grammar --------------------------------------------------------------------------------- */
 
-/* Returns false. What was found instead is not told: it may be a password. */
+/* Sets the error message to say what was expected, and returns false. The message does not quote
+ * the token that was found instead, because that token may be a password. */
 static bool fail(struct parser *p, const char *expected)
 {
     bool is_unclosed = p->token == TOKEN_UNCLOSED;
@@ -157,7 +160,9 @@ static bool is_mark(const struct parser *p, char mark)
     return p->token == TOKEN_MARK && *p->start == mark;
 }
 
-/* As word processors and web pages have them. Java takes them for letters of the word, and so of a password. */
+/* Returns true if the current token begins with a typographic quote, as word processors and web
+ * pages produce them. Java would treat such a quote as part of the word, and therefore as part of a
+ * password. */
 static bool begins_with_typographic_quote(const struct parser *p)
 {
     return p->token == TOKEN_WORD && p->len >= 3 && memcmp(p->start, "\xe2\x80", 2) == 0 &&
@@ -205,7 +210,8 @@ static bool take_flag(struct parser *p)
     return fail(p, expected);
 }
 
-/* Puts a slash in place of each ${/}. False: there is another property. */
+/* Replaces each ${/} in the value with a slash. Returns false if the value refers to any other Java
+ * system property. */
 static bool expand(struct piece *value)
 {
     char *end = value->start + value->len;
@@ -226,14 +232,15 @@ static bool expand(struct piece *value)
     return true;
 }
 
-/* What the section has, until the whole text is read. */
+/* Collects the tokens of the requested section until the whole text has been parsed. */
 struct found {
     struct piece module;
-    struct piece *texts; /* name, value, name, value ... */
-    size_t count;        /* of options */
+    struct piece *texts; /* the names and values of the options, alternating */
+    size_t count;        /* the number of options */
 };
 
-/* found: NULL in a section that nobody has asked for. */
+/* Parses one name=value option, and adds it to found. found is NULL in every section other than the
+ * one that the caller requested. */
 static bool take_option(struct parser *p, struct found *found)
 {
     struct piece name;
@@ -254,7 +261,7 @@ static bool take_option(struct parser *p, struct found *found)
                               p->file, line, (int)name.len, name.start);
         return false;
     }
-    /* In powers of two. */
+    /* Double the array's capacity whenever the count reaches a power of two. */
     if ((found->count & (found->count - 1)) == 0) {
         size_t room = found->count ? 2 * found->count : 1;
         found->texts = xrealloc(found->texts, room * 2 * sizeof(*found->texts));
@@ -307,7 +314,8 @@ static bool take_section(struct parser *p, const char *wanted, struct found *fou
     return take_mark(p, ';', "; after the } of a section");
 }
 
-/* Something that is read already stands behind each piece. */
+/* NUL-terminates a token in place, and returns it. Overwriting the byte after the token is safe,
+ * because the parser has already read that byte. */
 static char *terminate(struct piece piece)
 {
     piece.start[piece.len] = '\0';
@@ -360,7 +368,7 @@ void jaas_section_fini(struct jaas_section *s)
 
 const char *jaas_get(const struct jaas_section *s, const char *name)
 {
-    /* As in Java the last one counts. */
+    /* As in Java, the last occurrence of an option wins. */
     for (size_t i = s->option_count; i > 0; i--) {
         if (strcmp(s->options[i - 1].name, name) == 0) {
             return s->options[i - 1].value;
@@ -369,8 +377,9 @@ const char *jaas_get(const struct jaas_section *s, const char *name)
     return NULL;
 }
 
-/* Packages differ between vendors, so only the class name counts. ZooKeeper reads just the options
- * of a password module, and Kafka sites commonly name one of Kafka's. */
+/* Matches only the login module's class name, because the Java package differs between vendors. Any
+ * password module is acceptable, since ZooKeeper reads only the module's options, and sites that
+ * run Kafka commonly name one of Kafka's modules. */
 enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s)
 {
     if (strstr(s->module, "Krb5LoginModule")) {

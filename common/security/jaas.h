@@ -3,17 +3,20 @@
 #define COMMON_SECURITY_JAAS_H
 
 /*
- * Parses a JAAS configuration, in which ZooKeeper's servers and clients find their passwords and keytabs:
+ * Parses a JAAS configuration, in which ZooKeeper's servers and clients find their passwords and
+ * keytabs:
  *
  *      Server {
  *          org.apache.zookeeper.server.auth.DigestLoginModule required
  *          user_bob="secret";
  *      };
  *
- * The syntax is that of Java's ConfigFile. One difference: Java's properties do not exist here, so a value with
- * ${NAME} is an error, but only in the section that is asked for.
+ * The syntax is that of Java's ConfigFile, with one difference. Java's system properties do not
+ * exist here, so a value that contains ${NAME} is an error, but only in the section that the caller
+ * requests.
  *
- * Pure: memory only, and no copy of a password: the section points into the text. common/security/jaas_file.h reads a file.
+ * This module is pure (it does no I/O). It never copies a password, because the parsed section
+ * points into the caller's text. To read a file, use common/security/jaas_file.h.
  */
 #include <stddef.h>
 
@@ -22,27 +25,36 @@ struct jaas_option {
     char *value;
 };
 
-/* A section may have several modules: their options stand here together. */
+/* One section of a JAAS configuration. If the section has several login modules, their options are
+ * merged into one array. */
 struct jaas_section {
-    const char *module;          /* class name of the first, or ""; borrowed, as the options */
-    struct jaas_option *options; /* owned; in the order of the file */
+    /* The class name of the first login module, or "" if there is none. Like the names and values
+     * of the options, it is borrowed from the parsed text. */
+    const char *module;
+    struct jaas_option *options; /* owned; the options in the order in which the file lists them */
     size_t option_count;
 };
 
-/* Finds the section of that name. The text is changed and must outlive the section. 1: here it is, free it with
- * jaas_section_fini; 0: there is none; -1: *error says what is wrong, in which line of file, and never has a word from
- * the text but the name of an option. The caller frees it. */
+/*
+ * Parses text, and finds the section called name. The text is modified in place, and must outlive
+ * the section. Returns 1 if the section exists, in which case the caller frees *out with
+ * jaas_section_fini, and 0 if it does not.
+ *
+ * On an error, returns -1 and sets *error to a message that the caller frees. The message gives the
+ * file, the line if there is one, and the cause, and never quotes the text, except for the name of
+ * an option.
+ */
 int jaas_parse(char *text, size_t len, const char *file, const char *name, struct jaas_section *out,
                char **error);
 void jaas_section_fini(struct jaas_section *s);
 
-/* The value of an option; NULL: it is not there. */
+/* Returns the value of the named option, or NULL if the section has no such option. */
 const char *jaas_get(const struct jaas_section *s, const char *name);
 
 enum jaas_mechanism { JAAS_UNKNOWN_MODULE, JAAS_PASSWORD, JAAS_KERBEROS };
-/* The mechanism that the section's login module selects. */
+/* Returns the authentication mechanism that the section's login module selects. */
 enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s);
-/* The supported modules, for error messages. */
+/* The names of the supported login modules, for use in error messages. */
 #define JAAS_MODULES "DigestLoginModule, PlainLoginModule, ScramLoginModule or Krb5LoginModule"
 
 #endif

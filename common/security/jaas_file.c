@@ -7,12 +7,12 @@
 #include "common/security/secure_memory.h"
 #include "common/xalloc.h"
 
-/* Those that there are have some hundred bytes. */
+/* This limit is generous: real JAAS files are a few hundred bytes long. */
 enum { FILE_BYTES_MAX = 1024 * 1024 };
 
 int jaas_file_read(const char *path, const char *section, struct jaas_file *out, char **error)
 {
-    /* Pages that are never written to cost nothing. */
+    /* Allocating the maximum size is cheap, because a page uses no memory until it is written. */
     struct jaas_file f = { .text = secure_memory_new(FILE_BYTES_MAX), .size = FILE_BYTES_MAX };
     ssize_t len = f.text ? secure_memory_read_file(path, f.text, f.size) : -errno;
     int status = -1;

@@ -9,15 +9,15 @@
 
 #include "common/xalloc.h"
 
-/* The Kerberos objects of one call. */
+/* The libkrb5 objects that are used during one call into this module. */
 struct request {
     const struct kerberos_login *login;
     krb5_context context;
     krb5_ccache source; /* holds the TGT */
     krb5_ccache target; /* holds only the service ticket */
     krb5_principal client;
-    krb5_principal server;  /* canonical: the name that GSSAPI looks up */
-    krb5_principal literal; /* with the host as written */
+    krb5_principal server;  /* the server's canonical name, which GSSAPI looks up */
+    krb5_principal literal; /* the server's name with the host as the caller wrote it */
 };
 
 /* Serializes requests to the KDC, so that concurrent callers share one new TGT. */
@@ -84,7 +84,7 @@ static void close_request(struct request *r)
 
 /* ---- caches ---------------------------------------------------------------------------------- */
 
-/* Seconds until half of the ticket's lifetime is over. */
+/* Returns the number of seconds until half of the ticket's lifetime has passed. */
 static int64_t seconds_until_due(const krb5_creds *ticket)
 {
     const krb5_ticket_times *t = &ticket->times;
@@ -92,7 +92,8 @@ static int64_t seconds_until_due(const krb5_creds *ticket)
     return (start + (uint32_t)t->endtime + 1) / 2 - time(NULL);
 }
 
-/* An unexpired ticket, which the caller frees, or NULL. */
+/* Looks up a ticket for server in the cache. Returns the ticket, which the caller frees, or NULL if
+ * there is none or it has expired. */
 static krb5_creds *find_ticket(const struct request *r, krb5_ccache cache, krb5_principal server)
 {
     krb5_creds wanted = { .client = r->client, .server = server };
@@ -120,7 +121,7 @@ static krb5_creds *find_tgt(const struct request *r)
     return found;
 }
 
-/* A temporary memory cache with one ticket. The caller destroys it. */
+/* Creates a temporary memory cache that holds only this ticket. The caller destroys the cache. */
 static krb5_error_code new_cache(const struct request *r, krb5_creds *ticket, krb5_ccache *out)
 {
     krb5_error_code err = krb5_cc_new_unique(r->context, "MEMORY", NULL, out);
@@ -137,7 +138,7 @@ static krb5_error_code new_cache(const struct request *r, krb5_creds *ticket, kr
     return err;
 }
 
-/* Atomically makes the ticket the only one in a memory cache. */
+/* Atomically replaces the contents of a memory cache with this one ticket. */
 static krb5_error_code replace_contents(const struct request *r, krb5_ccache cache,
                                         krb5_creds *ticket)
 {
@@ -172,8 +173,9 @@ static krb5_error_code get_tgt_by_keytab(const struct request *r)
     return err;
 }
 
-/* Like kinit -R, but in place: initializing a file cache would recreate it with this process as its
- * owner. A TGT that cannot be renewed or stored stays in use until it expires. */
+/* Renews the TGT in the user's cache, like kinit -R. The cache is updated in place, because
+ * reinitializing a file cache would recreate the file with this process's user as its owner. If the
+ * TGT cannot be renewed or stored, the old TGT stays in use until it expires. */
 static void renew_users_tgt(const struct request *r, krb5_creds *old)
 {
     krb5_creds tgt;
@@ -204,7 +206,8 @@ static krb5_error_code refresh_tgt(const struct request *r)
 
 /* ---- the service ticket ---------------------------------------------------------------------- */
 
-/* Uses a cache with nothing but the TGT, since the user's may hold the ticket to be replaced. */
+/* Requests a new service ticket from the KDC. The request uses a temporary cache that holds only
+ * the TGT, because the user's cache may still hold the ticket that is to be replaced. */
 static krb5_error_code ask_kdc(const struct request *r, krb5_creds **out)
 {
     krb5_ccache temporary;
@@ -229,7 +232,8 @@ static krb5_error_code ask_kdc(const struct request *r, krb5_creds **out)
     return err;
 }
 
-/* Stores the ticket under the name that GSSAPI looks up, whichever principal it is for. */
+/* Stores the service ticket under the server's canonical name, which GSSAPI looks up, even if the
+ * KDC issued the ticket for another form of the name. */
 static krb5_error_code store_service_ticket(const struct request *r, const krb5_creds *ticket)
 {
     krb5_creds entry = *ticket;
@@ -237,7 +241,8 @@ static krb5_error_code store_service_ticket(const struct request *r, const krb5_
     return replace_contents(r, r->target, &entry);
 }
 
-/* Other processes of the user can then log in while the KDC is down. */
+/* Copies the service ticket to the user's cache, unless a valid ticket is already there. The user's
+ * other processes can then log in while the KDC is down. */
 static void share_with_user(const struct request *r, krb5_creds *ticket)
 {
     krb5_creds *shared = find_ticket(r, r->source, ticket->server);
@@ -264,7 +269,8 @@ static krb5_error_code get_service_ticket(const struct request *r)
 {
     krb5_creds *ticket = NULL;
     krb5_error_code err = ask_kdc(r, &ticket);
-    /* The KDC may have refused the TGT, for example after a rotation of its own key. */
+    /* The KDC may have rejected the TGT, for example after a rotation of the KDC's own key, so get
+     * a new TGT with the keytab and try again. */
     if (err && err != KRB5_KDC_UNREACH && err != KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN &&
         r->login->principal) {
         err = get_tgt_by_keytab(r);
@@ -325,7 +331,9 @@ static int64_t seconds_until_next_refresh(const struct request *r)
     return tgt_s < ticket_s ? tgt_s : ticket_s;
 }
 
-/* Returns the first error. An old TGT can still obtain service tickets if its renewal has failed. */
+/* Refreshes the TGT and then the service ticket. Returns the message of the first error, or NULL. A
+ * failure to renew the TGT does not end the refresh unless the KDC is unreachable, because the old
+ * TGT may still be able to obtain service tickets. */
 static char *refresh(struct request *r)
 {
     krb5_error_code err = refresh_tgt(r);

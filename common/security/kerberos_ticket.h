@@ -3,34 +3,38 @@
 #define COMMON_SECURITY_KERBEROS_TICKET_H
 
 /*
- * Kerberos tickets for outgoing logins.
+ * Obtains and renews the Kerberos tickets with which this process logs in to servers.
  *
  *      keytab, or kinit --> ticket-granting ticket (TGT) --> service ticket --> GSSAPI login
  *
- * A keytab's TGT stays in memory; kinit's stays in the user's cache and is renewed in place. Each
- * service ticket has a memory cache of its own, so a login never waits for the KDC while its ticket
- * is valid. Tickets are replaced after half of their lifetime, and stay in use until the KDC has
- * issued the replacement. Thread-safe. Every function may block on DNS, except for the last.
+ * A TGT that was obtained with a keytab is kept in memory. A TGT from kinit stays in the user's
+ * ticket cache, and is renewed there. Each service ticket has a memory cache of its own, so a login
+ * never waits for the KDC while its ticket is valid. A ticket is replaced after half of its
+ * lifetime, and stays in use until the KDC has issued the replacement.
+ *
+ * This module is thread-safe. kerberos_ticket_refresh and kerberos_ticket_is_valid may block on
+ * DNS.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All strings are borrowed. */
+/* Identifies the client and the service of a Kerberos login. All strings are borrowed. */
 struct kerberos_login {
-    const char *principal; /* NULL: the owner of the default ticket cache */
-    const char *keytab;    /* of the principal; NULL: the system's */
+    const char *principal; /* the client, or NULL for the owner of the default ticket cache */
+    const char *keytab;    /* the principal's keytab, or NULL for the system's default keytab */
     const char *service;
     const char *host;
-    /* The host is part of a configured principal, so it is tried as written before its canonical
-     * name. Otherwise the order is the reverse. */
+    /* True if host comes from a configured principal name. The host is then tried as written first,
+     * and by its canonical name second. If false, the canonical name is tried first. */
     bool is_host_literal;
 };
 
-/* Obtains the tickets that are missing or due for renewal; blocks on the KDC. Returns NULL or an
- * error that the caller frees; the old ticket may still be valid then. *due_s, unless NULL: seconds
- * until the next renewal is due. */
+/* Obtains the tickets that are missing or due for renewal, and blocks while it waits for the KDC.
+ * Returns NULL on success, or an error message that the caller frees. After an error, the old
+ * ticket may still be valid. If due_s is not NULL, *due_s is set to the number of seconds until the
+ * next renewal is due. */
 char *kerberos_ticket_refresh(const struct kerberos_login *login, int64_t *due_s);
-/* Whether there is a valid service ticket. Does not contact the KDC. */
+/* Returns true if a valid service ticket is cached for this login. Does not contact the KDC. */
 bool kerberos_ticket_is_valid(const struct kerberos_login *login);
 /* Makes this thread's next GSSAPI login use the service ticket. */
 void kerberos_ticket_select(const struct kerberos_login *login);

@@ -7,7 +7,8 @@
 
 #include "common/xalloc.h"
 
-/* The handshake has judged the dates of the issuer, with which every chain ends here. */
+/* An OpenSSL verify callback that ignores the validity dates of the last certificate in the chain.
+ * That certificate is always the issuer, whose dates the TLS handshake has already checked. */
 static int on_verified(int ok, X509_STORE_CTX *ctx)
 {
     int error = X509_STORE_CTX_get_error(ctx);
@@ -20,7 +21,8 @@ static int on_verified(int ok, X509_STORE_CTX *ctx)
     return ok;
 }
 
-/* Whether the issuer has signed the answer, or somebody whom it has made a certificate for that. */
+/* Returns true if the OCSP response is signed by the issuer, or by a responder to which the issuer
+ * has given a certificate for that purpose. */
 static bool is_signed(OCSP_BASICRESP *answer, X509 *issuer)
 {
     X509_STORE *store = X509_STORE_new();
@@ -48,7 +50,8 @@ static enum revocation_status judge(OCSP_BASICRESP *answer, OCSP_CERTID *id, X50
     if (OCSP_resp_find_status(answer, id, &status, NULL, NULL, &since, &until) != 1) {
         return REVOCATION_UNKNOWN;
     }
-    /* Without nextUpdate, a response is valid only at the time of its thisUpdate (RFC 6960, 4.2.2.1). */
+    /* Without nextUpdate, a response is valid only at the time of its thisUpdate (RFC 6960,
+     * 4.2.2.1). */
     if (OCSP_check_validity(since, until ? until : since, REVOCATION_SKEW_S, -1) != 1) {
         *why = "the OCSP response is expired or not yet valid";
         return REVOCATION_UNKNOWN;
@@ -58,7 +61,8 @@ static enum revocation_status judge(OCSP_BASICRESP *answer, OCSP_CERTID *id, X50
                                                  : REVOCATION_UNKNOWN;
 }
 
-/* NULL: there is none that says anything. */
+/* Decodes an OCSP response. Returns NULL if der is NULL, if it is malformed, or if the responder
+ * reported an error. */
 static OCSP_BASICRESP *read_answer(BIO *der)
 {
     OCSP_RESPONSE *response = der ? d2i_OCSP_RESPONSE_bio(der, NULL) : NULL;
@@ -76,7 +80,8 @@ static enum revocation_status ask(struct revocation_cache *a, const char *url, X
     enum revocation_status status = REVOCATION_UNKNOWN;
     OCSP_REQUEST *request = OCSP_REQUEST_new();
     OCSP_CERTID *id = OCSP_cert_to_id(NULL, certificate, issuer);
-    xalloc_check(request && id && OCSP_request_add0_id(request, id)); /* which owns id now */
+    /* The request takes ownership of id. */
+    xalloc_check(request && id && OCSP_request_add0_id(request, id));
     BIO *body = ASN1_item_i2d_mem_bio(ASN1_ITEM_rptr(OCSP_REQUEST), (ASN1_VALUE *)request);
     BIO *der = body ? revocation_cache_query(a, url, body) : NULL;
     OCSP_BASICRESP *answer = read_answer(der);

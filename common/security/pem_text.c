@@ -13,7 +13,8 @@ static const char dashes[] = "-----";
 
 enum { BASE64_COLUMNS = 64 };
 
-/* The offset of word at or after from; r->len if there is none. */
+/* Returns the offset of the first occurrence of word at or after the offset `from`, or r->len if
+ * there is none. */
 static size_t find(const struct pem_reader *r, size_t from, const char *word)
 {
     const char *found = memmem(r->text + from, r->len - from, word, strlen(word));
@@ -41,7 +42,8 @@ static bool fail(struct pem_reader *r, size_t offset, const char *error)
     return false;
 }
 
-/* The length of the white space at offset: also a no-break space, or the byte order mark of a concatenated file. */
+/* Returns the length of the white-space character at offset, or 0 if there is none. A no-break
+ * space counts as white space, and so does a byte-order mark left by concatenating files. */
 static size_t space_len(const struct pem_reader *r, size_t offset)
 {
     const char *at = r->text + offset;
@@ -60,7 +62,8 @@ static size_t skip_space(const struct pem_reader *r, size_t from, size_t to)
     return from;
 }
 
-/* The first character of the marker's line that is neither white space nor part of the last block. */
+/* Returns the offset of the first character on the marker's line that is neither white space nor
+ * part of the previous block. */
 static size_t line_start(const struct pem_reader *r, size_t marker)
 {
     size_t start = marker;
@@ -70,7 +73,8 @@ static size_t line_start(const struct pem_reader *r, size_t marker)
     return skip_space(r, start, marker);
 }
 
-/* Copies the lines "Proc-Type: ..." and "DEK-Info: ..." of an encrypted key. Returns the offset after them. */
+/* Copies the header lines of an encrypted key ("Proc-Type: ..." and "DEK-Info: ...") to r->block.
+ * Returns the offset in the text after those lines. */
 static size_t copy_headers(struct pem_reader *r, size_t from, size_t to)
 {
     for (bool has_any = false;; has_any = true) {
@@ -130,7 +134,8 @@ static bool read_block(struct pem_reader *r, size_t begin)
         return fail(r, begin, "PEM block without a matching END line");
     }
     wipe_block(r);
-    /* Growing later would leave copies of a key in freed memory. */
+    /* Reserve all the space now, because growing the buffer later would leave copies of a private
+     * key in freed memory. */
     buf_reserve(&r->block, 2 * (end - begin + sizeof(end_line)));
     buf_printf(&r->block, "%s%s%s\n", begin_marker, r->label, dashes);
     if (!copy_base64(r, copy_headers(r, body, end), end)) {
@@ -161,7 +166,9 @@ void pem_reader_fini(struct pem_reader *r)
 
 bool pem_reader_next(struct pem_reader *r)
 {
-    bool is_in_comment = false; /* of a block of which only the BEGIN line may have a '#' */
+    /* True inside a block whose BEGIN line is commented out. The END line of such a block does not
+     * need a '#'. */
+    bool is_in_comment = false;
     for (size_t from = r->at; from < r->len;) {
         size_t begin = find(r, from, begin_marker);
         size_t end = find(r, from, end_marker);

@@ -42,7 +42,9 @@ static bool matches(const struct revocation_endpoint *one, const char *url, cons
            (one->issuer && issuer ? X509_cmp(one->issuer, issuer) == 0 : one->issuer == issuer);
 }
 
-/* Under the lock. A new entry evicts the one that was requested least recently. */
+/* Returns the cache entry for this URL and issuer, and creates it if necessary. If the cache is
+ * full, a new entry evicts the entry whose last request is oldest. The caller must hold the
+ * lock. */
 static struct revocation_endpoint *find(struct revocation_cache *a, const char *url, X509 *issuer)
 {
     struct revocation_endpoint *one = &a->known[0];
@@ -72,7 +74,8 @@ static void note_asked(struct revocation_endpoint *one, bool has_answered)
     ERR_clear_error();
 }
 
-/* A long list may take longer than a connection waits; then it is there for the next one. */
+/* Downloading a large CRL may take longer than a TLS connection waits. The download then continues,
+ * so that the CRL is available for the next connection. */
 X509_CRL *revocation_cache_fetch_crl(const struct revocation_cache *a, const char *url)
 {
     const struct http_fetch_request request = { .url = url,
@@ -83,7 +86,8 @@ X509_CRL *revocation_cache_fetch_crl(const struct revocation_cache *a, const cha
     X509_CRL *list = body ? d2i_X509_CRL_bio(body, NULL) : NULL;
     if (body && !list && BIO_reset(body) == 1) {
         list =
-            PEM_read_bio_X509_CRL(body, NULL, NULL, (void *)""); /* never prompts for a password */
+            /* The empty password keeps OpenSSL from prompting for one. */
+            PEM_read_bio_X509_CRL(body, NULL, NULL, (void *)"");
     }
     BIO_free(body);
     ERR_clear_error();

@@ -3,9 +3,10 @@
 #define COMMON_SECURITY_REVOCATION_CACHE_H
 
 /*
- * Queries CRL and OCSP endpoints over HTTP or HTTPS, and caches CRLs. An unreachable endpoint is skipped for a few seconds,
- * so that it does not delay every connection. Thread-safe; the lock is not held during a request. Requests can block
- * for seconds, so never call them from the event loop.
+ * Queries CRL and OCSP endpoints over HTTP or HTTPS, and caches CRLs. An unreachable endpoint is
+ * skipped for a few seconds, so that it does not delay every connection. This module is
+ * thread-safe, and does not hold its lock during a request. A request can block for seconds, so
+ * never make one from the event loop.
  */
 #include <openssl/x509.h>
 #include <pthread.h>
@@ -18,35 +19,43 @@ enum { REVOCATION_ENDPOINTS_MAX = 128 };
 /* The clock skew that is tolerated for CRLs and OCSP responses, as in Java. */
 enum { REVOCATION_SKEW_S = 15 * 60 };
 
-/* The status of a certificate according to its CA. */
+/* The revocation status of a certificate according to its CA. REVOCATION_NONE means that the
+ * certificate is not revoked. */
 enum revocation_status { REVOCATION_UNKNOWN, REVOCATION_NONE, REVOCATION_REVOKED };
 
 struct revocation_endpoint {
-    char *url;        /* owned; NULL: free */
-    X509 *issuer;     /* owned; CAs may share a URL. NULL for an OCSP responder */
-    X509_CRL *list;   /* owned; the last verified one, or NULL */
-    int64_t asked_ms; /* monotonic; 0: never */
+    char *url; /* owned; NULL if this slot is unused */
+    /* Owned. The CA that issues the CRL, which is part of the cache key because several CAs may
+     * share a URL. It is NULL for an OCSP responder. */
+    X509 *issuer;
+    X509_CRL *list;   /* owned; the last CRL that passed verification, or NULL */
+    int64_t asked_ms; /* the monotonic time of the last request, or 0 if there was none */
     bool is_silent;   /* the last request returned nothing usable */
 };
 
 struct revocation_cache {
-    pthread_mutex_t lock; /* of known */
+    pthread_mutex_t lock; /* protects the array `known` */
     struct revocation_endpoint known[REVOCATION_ENDPOINTS_MAX];
-    const atomic_bool *is_stopping; /* borrowed; cancels requests */
+    const atomic_bool *is_stopping; /* borrowed; setting this flag cancels requests */
 };
 
 void revocation_cache_init(struct revocation_cache *a, const atomic_bool *is_stopping);
 void revocation_cache_fini(struct revocation_cache *a);
 
-/* The cached CRL, which the caller frees, or NULL. *is_due: it is time to fetch it, which is every 30 seconds. */
+/* Returns the cached CRL for this URL and issuer, which the caller frees, or NULL. Sets *is_due to
+ * true if it is time to download the CRL again, which is every 30 seconds, or every 5 seconds while
+ * no CRL is cached. */
 X509_CRL *revocation_cache_find_crl(struct revocation_cache *a, const char *url, X509 *issuer,
                                     bool *is_due);
-/* Downloads a CRL in DER or PEM, which is not verified and not cached. The caller frees it. NULL on failure. */
+/* Downloads a CRL in DER or PEM format, without verifying or caching it. Returns the CRL, which the
+ * caller frees, or NULL on failure. */
 X509_CRL *revocation_cache_fetch_crl(const struct revocation_cache *a, const char *url);
-/* Records the result of a fetch. verified is borrowed; NULL: the fetch failed, and the cached CRL stays. */
+/* Records the result of a CRL download. verified is the new CRL, to which the cache takes its own
+ * reference. Pass NULL if the download failed, and the cache keeps its previous CRL. */
 void revocation_cache_add_crl(struct revocation_cache *a, const char *url, X509 *issuer,
                               X509_CRL *verified);
-/* Sends the DER of an OCSP request to url. The answer's DER, which the caller frees; NULL: there is none. */
+/* Sends a DER-encoded OCSP request to url. Returns the DER-encoded response, which the caller
+ * frees, or NULL if the request failed or the responder is being skipped after a recent failure. */
 BIO *revocation_cache_query(struct revocation_cache *a, const char *url, BIO *request);
 
 #endif

@@ -11,18 +11,19 @@
 enum { CALLBACKS = 5 };
 
 struct sasl_client {
-    struct sasl_client_options options; /* borrowed */
-    sasl_conn_t *conn;                  /* NULL: libsasl2 has refused to begin */
+    struct sasl_client_options options; /* its strings are borrowed */
+    sasl_conn_t *conn;                  /* NULL if sasl_client_new failed */
     sasl_callback_t callbacks[CALLBACKS];
-    sasl_secret_t *secret; /* owned; the password as libsasl2 wants it */
-    gss_cred_id_t ticket;  /* owned; of Kerberos */
+    sasl_secret_t *secret; /* owned; the password in the form that libsasl2 expects */
+    gss_cred_id_t ticket;  /* owned; the Kerberos credentials */
     bool has_begun;
     char error[400];
 };
 
-/* ---- what libsasl2 asks ---------------------------------------------------------------------- */
+/* ---- callbacks for libsasl2 ------------------------------------------------------------------ */
 
-/* To log in as oneself, and as nobody else, is to name nobody. */
+/* Supplies libsasl2 with the user name for authentication. The authorization name is left empty,
+ * which means that the client acts as itself and not on behalf of another user. */
 static int on_name(void *context, int id, const char **result, unsigned *len)
 {
     const struct sasl_client *c = context;
@@ -33,7 +34,7 @@ static int on_name(void *context, int id, const char **result, unsigned *len)
     return SASL_OK;
 }
 
-/* ZooKeeper's servers offer one. */
+/* Selects the first realm that the server offers. ZooKeeper's servers offer only one realm. */
 static int on_realm(void *context, int id, const char **offered, const char **result)
 {
     (void)context;
@@ -51,7 +52,7 @@ static int on_password(sasl_conn_t *conn, void *context, int id, sasl_secret_t *
     return SASL_OK;
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- creating and freeing a client ----------------------------------------------------------- */
 
 static sasl_secret_t *make_secret(const char *password)
 {
@@ -62,7 +63,8 @@ static sasl_secret_t *make_secret(const char *password)
     return secret;
 }
 
-/* Left to itself, libsasl2 looks for the ticket and never gives back what it has found. */
+/* Acquires the Kerberos credentials and passes them to libsasl2. Otherwise libsasl2 would acquire
+ * them itself, and would never release them. */
 static void take_ticket(struct sasl_client *c)
 {
     OM_uint32 ignored;
@@ -90,7 +92,8 @@ struct sasl_client *sasl_client_begin(const struct sasl_client_options *options)
         snprintf(c->error, sizeof(c->error), "libsasl2: %s", sasl_errstring(rc, NULL, NULL));
         return c;
     }
-    /* ZooKeeper has TLS for that: no encryption behind the login. */
+    /* Disable SASL's own encryption of the traffic after the login, because ZooKeeper uses TLS for
+     * encryption. */
     const sasl_security_properties_t plain = { .max_ssf = 0, .maxbufsize = 65536 };
     sasl_setprop(c->conn, SASL_SEC_PROPS, &plain);
     if (!c->options.user) {
@@ -112,7 +115,7 @@ void sasl_client_free(struct sasl_client *c)
     free(c);
 }
 
-/* ---- a step ---------------------------------------------------------------------------------- */
+/* ---- exchanging tokens ----------------------------------------------------------------------- */
 
 static int begin(struct sasl_client *c, const char **answer, unsigned *len)
 {
@@ -120,7 +123,9 @@ static int begin(struct sasl_client *c, const char **answer, unsigned *len)
     const char *chosen = NULL;
     int rc = sasl_client_start(c->conn, mechanism, NULL, answer, len, &chosen);
     if (c->options.user) {
-        *len = 0; /* it could go on with an old login, which Java's servers do not understand */
+        /* Send an empty first token. libsasl2 may otherwise try to resume an earlier DIGEST-MD5
+         * login, which Java's servers do not support. */
+        *len = 0;
     }
     return rc;
 }

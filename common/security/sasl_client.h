@@ -3,11 +3,14 @@
 #define COMMON_SECURITY_SASL_CLIENT_H
 
 /*
- * The client side of a SASL exchange, on libsasl2. No I/O: tokens in, tokens out. The client sends first.
+ * Implements the client's side of a SASL exchange with libsasl2. This module does no I/O: the
+ * caller passes in the server's tokens, and sends the tokens that it gets back. The client sends
+ * the first token.
  *
  *      begin --take(empty)--> GOES_ON --take(token)--> ... --> DONE or FAILED
  *
- * Mechanisms: DIGEST-MD5 with a user and password, or GSSAPI with this thread's ticket (kerberos_ticket_select).
+ * The mechanism is either DIGEST-MD5, with a user and a password, or GSSAPI, with the ticket that
+ * kerberos_ticket_select has selected for this thread.
  */
 #include <stdbool.h>
 
@@ -15,24 +18,27 @@
 #include "common/security/sasl_library.h"
 
 struct sasl_client_options {
-    const char *service;  /* of the server; this and the next: what both sides must agree in */
+    /* Service and host identify the server. The client and the server must agree on both. */
+    const char *service;
     const char *host;
-    const char *user;     /* NULL: GSSAPI */
+    const char *user; /* the user for DIGEST-MD5, or NULL to use GSSAPI */
     const char *password;
 };
 
 struct sasl_client;
 
-/* Options are borrowed. sasl_library_start has been called. */
+/* Begins a SASL exchange. The strings in options are borrowed, and must outlive the client. The
+ * caller must have called sasl_library_start. */
 struct sasl_client *sasl_client_begin(const struct sasl_client_options *options);
-/* NULL is fine. */
+/* Frees the client. c may be NULL. */
 void sasl_client_free(struct sasl_client *c);
 
-/* Consumes the server's token, empty at first, and appends the response. *has_answer distinguishes an empty response
- * from none. */
+/* Processes a token from the server, and appends the client's response to answer. Pass an empty
+ * token on the first call. *has_answer is set to true if there is a response to send, even an empty
+ * one. */
 enum sasl_outcome sasl_client_take(struct sasl_client *c, const uint8_t *token, size_t len,
                                    struct buf *answer, bool *has_answer);
-/* Why it has failed. */
+/* Returns a message that explains why the SASL exchange failed. */
 const char *sasl_client_error(const struct sasl_client *c);
 
 #endif

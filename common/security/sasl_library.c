@@ -65,7 +65,7 @@ int sasl_library_ignore_log(void *context, int level, const char *message)
 
 int sasl_library_start(void)
 {
-    /* libsasl2 keeps the list. */
+    /* This array must be static, because libsasl2 keeps a pointer to it. */
     static const sasl_callback_t callbacks[] = {
         { SASL_CB_LOG, SASL_PROC(sasl_library_ignore_log), NULL },
         { SASL_CB_LIST_END, NULL, NULL },

@@ -3,25 +3,28 @@
 #define COMMON_SECURITY_SASL_LIBRARY_H
 
 /*
- * Process-wide setup of libsasl2, for clients and servers: disables its logging, and wipes the memory that it frees so
- * that passwords stay out of core dumps.
+ * Sets up libsasl2 for the whole process, for both clients and servers. The setup disables the
+ * library's logging, and makes the library wipe the memory that it frees, so that passwords stay
+ * out of core dumps.
  */
 #include <sasl/sasl.h>
 
-/* After a token was taken. */
+/* The state of a SASL exchange after a token from the peer has been processed. */
 enum sasl_outcome {
-    SASL_LOGIN_GOES_ON, /* there is an answer, if only an empty one; then the other side speaks */
-    SASL_LOGIN_DONE,    /* there may be a last answer */
+    SASL_LOGIN_GOES_ON, /* send the response, even if it is empty, and wait for the next token */
+    SASL_LOGIN_DONE,    /* the login succeeded; there may be a final response to send */
     SASL_LOGIN_FAILED,
 };
 
 /* Casts a callback to the generic type that libsasl2 uses. */
 #define SASL_PROC(fn) ((int (*)(void))(void (*)(void))(fn))
 
-/* Before anything else of libsasl2. It stays until the process ends: some of its modules leave memory behind when they are
- * unloaded. 0, or the code that sasl_errstring knows. */
+/* Initializes libsasl2. Call this before any other use of the library. The library is never shut
+ * down, because some of its plugins leak memory when they are unloaded. Returns 0, or an error code
+ * for sasl_errstring. */
 int sasl_library_start(void);
-/* For SASL_CB_LOG: discards the message, which may contain secrets. Callers fetch errors where they occur. */
+/* A callback for SASL_CB_LOG that discards the message, because it may contain secrets. Callers
+ * instead get the error text from libsasl2 when a call fails. */
 int sasl_library_ignore_log(void *context, int level, const char *message);
 
 #endif

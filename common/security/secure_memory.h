@@ -3,22 +3,25 @@
 #define COMMON_SECURITY_SECURE_MEMORY_H
 
 /*
- * Secure memory for passwords: whole pages that are excluded from core dumps and wiped when freed. Thread-safe.
+ * Allocates secure memory for passwords: whole pages that are excluded from core dumps, and wiped
+ * when they are freed. This module is thread-safe.
  */
 #include <stddef.h>
 #include <sys/types.h>
 
 /* Returns zeroed memory, or NULL with errno set. */
 void *secure_memory_new(size_t size);
-/* size: as above. NULL is fine. */
+/* Wipes and frees memory, which may be NULL. size must be the size passed to secure_memory_new. */
 void secure_memory_free(void *memory, size_t size);
 
-/* Reads a whole file into memory of that size. Its length, or -errno; -EFBIG if it is not smaller than the memory. */
+/* Reads a whole file into memory, a buffer of size bytes. Returns the file's length, or -errno. The
+ * error is -EFBIG if the file has size bytes or more. */
 ssize_t secure_memory_read_file(const char *path, char *memory, size_t size);
 
-/* A copy, which secure_memory_free_text frees. Aborts without memory, as xstrdup. */
+/* Returns a copy of text in secure memory, which the caller frees with secure_memory_free_text.
+ * Like xstrdup, it aborts if the allocation fails. */
 char *secure_memory_copy_text(const char *text) __attribute__((returns_nonnull));
-/* NULL is fine. */
+/* Wipes and frees a string from secure_memory_copy_text. text may be NULL. */
 void secure_memory_free_text(char *text);
 
 #endif

@@ -18,7 +18,7 @@
 
 enum { FILE_BYTES_MAX = 16 * 1024 * 1024, DER_SEQUENCE = 0x30 };
 
-/* One file that is being read. */
+/* The state of reading one certificate or key file. */
 struct input {
     const char *path;
     const char *password;
@@ -45,20 +45,22 @@ static int give_password(char *out, int size, int is_writing, void *password)
     (void)is_writing;
     int len = password ? (int)strlen(password) : 0;
     if (len == 0 || len > size) {
-        return -1; /* OpenSSL must not ask at a terminal */
+        return -1; /* fail, so that OpenSSL does not prompt for a password on the terminal */
     }
     memcpy(out, password, (size_t)len);
     return len;
 }
 
-/* Takes certificate. False if it is NULL. */
+/* Appends the certificate to the stack, which takes ownership of it. Returns false if certificate
+ * is NULL. */
 static bool add(STACK_OF(X509) * to, X509 *certificate)
 {
     xalloc_check(!certificate || sk_X509_push(to, certificate));
     return certificate != NULL;
 }
 
-/* Takes bundle. False if it is NULL or of a type without certificates. */
+/* Moves the certificates of a PKCS7 bundle to the stack, and frees the bundle. Returns false if the
+ * bundle is NULL or is of a type that holds no certificates. */
 static bool add_pkcs7(STACK_OF(X509) * to, PKCS7 *bundle)
 {
     bool ok = bundle && PKCS7_type_is_signed(bundle) && bundle->d.sign;
@@ -71,7 +73,8 @@ static bool add_pkcs7(STACK_OF(X509) * to, PKCS7 *bundle)
 
 /* ---- PEM ------------------------------------------------------------------------------------- */
 
-/* Blocks of other kinds, such as EC PARAMETERS, are ignored. */
+/* Decodes one PEM block that holds certificates or a private key. Blocks of other kinds, such as EC
+ * PARAMETERS, are ignored. */
 static bool read_pem_block(const struct input *in, const struct pem_reader *r)
 {
     struct tls_file *f = in->out;
@@ -84,7 +87,8 @@ static bool read_pem_block(const struct input *in, const struct pem_reader *r)
     } else if (strcmp(r->label, PEM_STRING_PKCS7) == 0) {
         ok = add_pkcs7(f->certificates, PEM_read_bio_PKCS7(bio, NULL, give_password, NULL));
     } else if (strstr(r->label, "PRIVATE KEY") && !f->key) {
-        /* A trust store may have a key to which it has no password. */
+        /* An encrypted key that cannot be decrypted is not an error here, because a trust store may
+         * contain a key whose password is not configured. */
         f->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)in->password);
         ok = f->key || strstr(r->label, "ENCRYPTED") ||
              memchr(buf_head(&r->block), ':', buf_readable(&r->block));
@@ -114,7 +118,7 @@ static bool read_pem(const struct input *in)
 
 /* ---- PKCS12 ---------------------------------------------------------------------------------- */
 
-/* keytool marks a trustedCertEntry with this attribute. */
+/* Returns true if the bag has the attribute with which keytool marks a trustedCertEntry. */
 static bool is_trusted_entry(const PKCS12_SAFEBAG *bag)
 {
     ASN1_OBJECT *usage = OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1);
@@ -129,12 +133,13 @@ static STACK_OF(PKCS12_SAFEBAG) * unpack_bags(PKCS7 *safe, const char *password)
     if (!PKCS7_type_is_encrypted(safe)) {
         return PKCS12_unpack_p7data(safe);
     }
-    /* PKCS12 derives different keys from an empty password and from none. */
+    /* PKCS12 derives different keys from an empty password and from no password, so try both. */
     STACK_OF(PKCS12_SAFEBAG) *bags = PKCS12_unpack_p7encdata(safe, password, -1);
     return bags || *password ? bags : PKCS12_unpack_p7encdata(safe, NULL, 0);
 }
 
-/* PKCS12_parse drops the attributes. */
+/* Returns the certificates that keytool marked as trusted entries. This function unpacks the PKCS12
+ * bags itself, because PKCS12_parse drops the attribute that carries the mark. */
 static STACK_OF(X509) * find_trusted_entries(const PKCS12 *p12, const char *password)
 {
     STACK_OF(X509) *trusted = sk_X509_new_null();
@@ -154,7 +159,8 @@ static STACK_OF(X509) * find_trusted_entries(const PKCS12 *p12, const char *pass
     return trusted;
 }
 
-/* Java's keytool encrypted certificates with RC2 until version 16, which OpenSSL keeps in a module of its own. */
+/* Loads OpenSSL's legacy provider, which contains RC2. Java's keytool encrypted certificates with
+ * RC2 until Java 16. */
 static OSSL_PROVIDER *load_legacy_provider(void)
 {
     char *modules = install_path_of_modules((const void *)OSSL_PROVIDER_try_load);
@@ -219,7 +225,7 @@ static bool read_der_object(const struct input *in, const uint8_t *object, long 
            read_der_key(in, object, len);
 }
 
-/* One object, or several that were concatenated. */
+/* Reads a file that holds one DER object, or several concatenated DER objects. */
 static bool read_der(const struct input *in)
 {
     const uint8_t *end = in->bytes + in->len;
@@ -261,7 +267,9 @@ static bool read_content(const struct input *in)
         PKCS12_free(p12);
         return ok;
     }
-    /* A certificate may contain PEM text in an extension, and a text may begin with '0'. */
+    /* Neither test for the format is enough alone: a DER certificate may contain PEM text in an
+     * extension, and a PEM file may begin with '0', which is also the first byte of a DER
+     * sequence. */
     bool is_text = pem_text_has_marker(in->bytes, len);
     if (in->bytes[0] == DER_SEQUENCE && (!is_text || in->bytes[1] >= 0x80)) {
         return read_der(in);
@@ -270,7 +278,8 @@ static bool read_content(const struct input *in)
                    : fail(in, "unknown format: neither PEM (no -----BEGIN line), DER nor PKCS12");
 }
 
-/* Returns NULL, or the cause of the failure. */
+/* Copies the contents of fd to the BIO. Returns NULL on success, or a message that gives the cause
+ * of the failure. */
 static const char *copy_file(int fd, BIO *to)
 {
     struct stat st;
@@ -292,7 +301,8 @@ bool tls_file_read(struct tls_file *f, const char *path, const char *password, c
 {
     struct input in = { .path = path, .password = password, .out = f, .error = error };
     *f = (struct tls_file){ .certificates = sk_X509_new_null() };
-    BIO *content = BIO_new(BIO_s_mem()); /* wiped when it grows and when it is freed */
+    /* OpenSSL wipes the old buffer of a memory BIO when the BIO grows or is freed. */
+    BIO *content = BIO_new(BIO_s_mem());
     xalloc_check(f->certificates && content);
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     const char *why = fd < 0 ? strerror(errno) : copy_file(fd, content);

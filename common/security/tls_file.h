@@ -3,22 +3,27 @@
 #define COMMON_SECURITY_TLS_FILE_H
 
 /*
- * Reads the certificates and the private key in a file. The content decides the format: PEM, DER, PKCS7 in either, or
- * PKCS12. JKS is refused with the command that converts it. Any thread.
+ * Reads the certificates and the private key from a file. The format is detected from the content,
+ * and may be PEM, DER, PKCS7 (in PEM or DER) or PKCS12. A JKS file is rejected with an error that
+ * gives the command to convert it. Any thread may use this module.
  */
 #include <openssl/x509.h>
 #include <stdbool.h>
 
-/* All owned. */
+/* The contents of a key store or trust store file. The struct owns all of its members. */
 struct tls_file {
-    EVP_PKEY *key;                 /* NULL: there is none, or the password does not decrypt it */
-    STACK_OF(X509) * certificates; /* in the file's order; PKCS12: the key's own first */
-    STACK_OF(X509) *
-        trusted; /* PKCS12: those that keytool marked as trusted entries; other formats: NULL */
+    /* NULL if the file has no private key, or if the password does not decrypt the key. */
+    EVP_PKEY *key;
+    /* The certificates in the order of the file, except that for PKCS12 the private key's
+     * certificate comes first. */
+    STACK_OF(X509) * certificates;
+    /* For PKCS12, the certificates that keytool marked as trusted. NULL for other formats. */
+    STACK_OF(X509) * trusted;
 };
 
-/* password: "" if there is none. False: *error, which the caller frees, has the path, the line if there is one, and the
- * cause. Call tls_file_fini in either case. */
+/* Reads the file at path into f. Pass "" as the password if there is none. On failure, returns
+ * false and sets *error to a message that the caller frees. The message gives the path, the line
+ * number if there is one, and the cause. Call tls_file_fini whether or not the call succeeded. */
 bool tls_file_read(struct tls_file *f, const char *path, const char *password, char **error);
 void tls_file_fini(struct tls_file *f);
 

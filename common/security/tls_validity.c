@@ -24,7 +24,8 @@ static struct tls_validity validity_of(const X509 *certificate)
     return v;
 }
 
-/* Of several, the one that expires last. NULL: none. */
+/* Returns the candidate that issued the certificate, or NULL if there is none. If several
+ * candidates match, returns the candidate that expires last. */
 static X509 *find_issuer(const STACK_OF(X509) * candidates, X509 *certificate)
 {
     X509 *best = NULL;
@@ -60,7 +61,8 @@ struct tls_validity tls_validity_of(SSL_CTX *ctx)
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(ctx, &chain);
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
-    /* Bounded, because CAs may have signed each other. */
+    /* Follow the chain of issuers for a limited number of steps, because CAs that have signed each
+     * other would form a cycle. */
     for (int i = 0; i < sk_X509_num(chain) && !find_issuer(trusted, certificate); i++) {
         certificate = find_issuer(chain, certificate);
         if (!certificate || X509_self_signed(certificate, 0) == 1) {

@@ -2,39 +2,49 @@
 #ifndef COMMON_SECURITY_TLS_VALIDITY_H
 #define COMMON_SECURITY_TLS_VALIDITY_H
 
-/* The validity period of a key store, and what follows from it. Times are seconds since 1970. No clock; any thread. */
+/* Computes the validity period of a key store's certificate, and decides when to warn about it and
+ * whether a new certificate may replace it. Times are in seconds since 1970. The caller passes in
+ * the current time, and any thread may call these functions. */
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The period in which the certificate and its intermediate CAs are all valid. All 0: there is no certificate. */
+/* The period in which a certificate and its intermediate CAs are all valid. All fields are 0 if
+ * there is no certificate. */
 struct tls_validity {
     int64_t not_before_s;
     int64_t not_after_s;
-    int64_t warn_from_s; /* 30 days before the end, or a quarter of the lifetime if that is less */
-    bool is_ended_by_ca; /* not_after_s is that of an intermediate CA */
+    /* The time from which to warn of expiry. This is 30 days before not_after_s, or a quarter of
+     * the expiring certificate's lifetime before it, whichever is later. */
+    int64_t warn_from_s;
+    bool is_ended_by_ca; /* true if not_after_s is the expiry of an intermediate CA */
 };
 
 enum tls_validity_state { TLS_VALID, TLS_EXPIRES_SOON, TLS_EXPIRED, TLS_NOT_YET_VALID };
 
-/* Limits warnings to one a day for each certificate and state. Starts as all 0. */
+/* Remembers the last warning, so that the same warning about a certificate is logged at most once a
+ * day. Initialize it to all zeros. */
 struct tls_validity_warning {
     enum tls_validity_state state;
     int64_t not_after_s;
     int64_t warned_s;
 };
 
-/* Of the certificate that ctx presents. Root CAs and CAs in the trust store of ctx do not count: their dates are not verified. */
+/* Returns the validity period of the certificate chain that ctx presents. Root CAs and the CAs in
+ * the trust store of ctx are left out, because their dates are not verified. */
 struct tls_validity tls_validity_of(SSL_CTX *ctx);
 enum tls_validity_state tls_validity_state(const struct tls_validity *v, int64_t now_s);
 
-/* A certificate that peers would refuse never replaces one that they accept. */
+/* Returns true if the certificate with the validity `next` may replace the current certificate. A
+ * certificate that is expired or not yet valid never replaces a valid certificate. */
 bool tls_validity_may_replace(const struct tls_validity *current, const struct tls_validity *next,
                               int64_t now_s);
 
-/* "PATH: the certificate expired on ...; renew it", which the caller frees. NULL in the state TLS_VALID. */
+/* Returns a warning such as "PATH: the certificate expired on ...; renew it", which the caller
+ * frees. Returns NULL if the state is TLS_VALID. */
 char *tls_validity_describe(const struct tls_validity *v, const char *path, int64_t now_s);
-/* Whether to log that text now. If so, w records it. */
+/* Returns true if the caller should log the warning from tls_validity_describe now, and in that
+ * case records the warning in w. */
 bool tls_validity_warning_is_due(struct tls_validity_warning *w, const struct tls_validity *v,
                                  int64_t now_s);
 
