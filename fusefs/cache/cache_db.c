@@ -29,10 +29,11 @@
 enum {
     APPLICATION_ID = 0x7a6b6673, /* "zkfs" */
     FORMAT_VERSION = 1,
-    BUSY_MS = 10000, /* for a reader such as a backup */
+    BUSY_MS = 10000, /* how long to wait for another reader of the file, such as a backup */
 };
 
-/* With a rollback journal, EXTRA also syncs the directory after a commit. Deleted values are overwritten. */
+/* With a rollback journal, synchronous = EXTRA makes SQLite also sync the directory after a commit.
+ * secure_delete makes it overwrite deleted values. */
 static const char settings[] = "PRAGMA synchronous = EXTRA; PRAGMA secure_delete = ON;"
                                "PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON";
 static const char schema[] =
@@ -56,24 +57,26 @@ struct meta {
     char *hosts; /* owned */
     char *paths; /* owned */
     uint8_t salt[OWNER_SALT_BYTES];
-    uint8_t identity[OWNER_HASH_BYTES]; /* OWNER_BY_CREDENTIALS */
-    uint8_t names[OWNER_HASH_BYTES];    /* OWNER_BY_NAMES; zeros if the file lacks it */
+    uint8_t identity[OWNER_HASH_BYTES]; /* the identity's hash of type OWNER_BY_CREDENTIALS */
+    /* The identity's hash of type OWNER_BY_NAMES, or zeros if the file lacks it. */
+    uint8_t names[OWNER_HASH_BYTES];
 };
 
 struct cache_db {
     struct cache_db_setup setup;
     int dir_fd;
     char *file;   /* owned */
-    sqlite3 *sql; /* NULL: there is no copy */
+    sqlite3 *sql; /* NULL if there is no usable database file */
     sqlite3_stmt *prepared[STATEMENT_COUNT];
     struct meta meta;
-    bool is_claimed; /* meta has the hosts, paths and identity of the setup */
-    char *fault;     /* owned; why the current call has failed */
+    bool is_claimed; /* meta has been updated with this mount's hosts, paths and identity */
+    char *fault;     /* owned; the reason why the current call has failed, or NULL */
 };
 
-/* ---- SQLite ------------------------------------------------------------------------------------------------------------ */
+/* ---- SQLite ---------------------------------------------------------------------------------- */
 
-/* Records the first cause, and returns false. */
+/* Records an error message in db->fault, unless an earlier message is already there. Always returns
+ * false. */
 __attribute__((format(printf, 2, 3))) static bool fail(struct cache_db *db, const char *format, ...)
 {
     if (!db->fault) {
@@ -110,7 +113,8 @@ static bool prepare(struct cache_db *db, const char *text, sqlite3_stmt **out)
     return sqlite3_prepare_v2(db->sql, text, -1, out, NULL) == SQLITE_OK || fail_sql(db);
 }
 
-/* False after the last row, and after a failure. */
+/* Advances the statement to its next row. Returns false if there are no more rows, or on
+ * failure. */
 static bool next_row(struct cache_db *db, sqlite3_stmt *s)
 {
     int rc = sqlite3_step(s);
@@ -154,7 +158,7 @@ static bool prepare_all(struct cache_db *db)
     return !db->fault;
 }
 
-/* Rolls back an open transaction. */
+/* Closes the SQLite connection, which rolls back any open transaction, and clears db->meta. */
 static void close_sql(struct cache_db *db)
 {
     for (int i = 0; i < STATEMENT_COUNT; i++) {
@@ -169,7 +173,8 @@ static void close_sql(struct cache_db *db)
     db->is_claimed = false;
 }
 
-/* Returns a statement with the key of the path bound. The caller resets it. */
+/* Returns a prepared statement with the path's parent and name bound as its key. The caller must
+ * reset the statement. */
 static sqlite3_stmt *with_key(struct cache_db *db, enum statement which, const char *path)
 {
     sqlite3_stmt *s = db->prepared[which];
@@ -178,7 +183,7 @@ static sqlite3_stmt *with_key(struct cache_db *db, enum statement which, const c
     return s;
 }
 
-/* SQLite has no checksums of its own. */
+/* Computes the checksum of a row. SQLite does not checksum its data itself. */
 static int64_t checksum(const char *parent, const char *name, struct slice body)
 {
     unsigned char sum[EVP_MAX_MD_SIZE];
@@ -194,7 +199,7 @@ static int64_t checksum(const char *parent, const char *name, struct slice body)
     return wire_long(&w);
 }
 
-/* Decodes a row with the columns of SELECT_RECORD. */
+/* Verifies and decodes the current row, which must have the columns of SELECT_RECORD. */
 static bool decode_row(struct cache_db *db, sqlite3_stmt *s, struct record *out)
 {
     struct slice body = blob_of(s, 2);
@@ -203,7 +208,7 @@ static bool decode_row(struct cache_db *db, sqlite3_stmt *s, struct record *out)
            fail(db, "damaged: a record has a wrong checksum");
 }
 
-/* ---- verifying a copy -------------------------------------------------------------------------------------------------- */
+/* ---- verifying a copy ------------------------------------------------------------------------ */
 
 static bool check_version(struct cache_db *db)
 {
@@ -290,7 +295,8 @@ static bool check_records(struct cache_db *db)
     return !db->fault && (count == db->meta.znodes || fail(db, "damaged: records are missing"));
 }
 
-/* False without a fault: there is no copy. */
+/* Opens and verifies the database file, and returns true if it is usable. If the result is false
+ * and db->fault is not set, no tree has been cached yet. */
 static bool load(struct cache_db *db)
 {
     struct stat st;
@@ -300,15 +306,16 @@ static bool load(struct cache_db *db)
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO))) {
         return fail(db, "not a regular file of uid %d with mode 0600", (int)geteuid());
     }
-    /* A crash before the first commit leaves a file without pages. That is no copy, and no fault. */
+    /* A crash before the first commit leaves a file without pages. Such a file counts as missing,
+     * and is not an error. */
     return open_sql(db) && query_number(db, "PRAGMA page_count") > 0 && check_version(db) &&
            check_structure(db) && load_meta(db) && check_owner(db) && check_records(db) &&
            prepare_all(db);
 }
 
-/* ---- the directory ----------------------------------------------------------------------------------------------------- */
+/* ---- the directory --------------------------------------------------------------------------- */
 
-/* Makes a new directory's own entry durable. */
+/* Syncs the parent of a newly created directory, so that the new directory survives a crash. */
 static void sync_parent(int dir_fd)
 {
     int fd = openat(dir_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -318,7 +325,8 @@ static void sync_parent(int dir_fd)
     }
 }
 
-/* Returns a descriptor, or -errno with *error. */
+/* Opens the cache directory, creating it if necessary, and checks its owner and mode. Returns a
+ * descriptor, or -errno with a message in *error. */
 static int open_dir(const char *dir, char **error)
 {
     struct stat st;
@@ -352,8 +360,9 @@ int cache_db_check_dir(const char *dir, char **error)
     return 0;
 }
 
-/* The holder of the flock names its mount point by a read lock on one byte of the directory. That needs no free space, and ends
- * with the holder. */
+/* Returns the byte-range lock that identifies a mount point. The daemon that holds the flock on the
+ * cache directory also read-locks one byte of it, at an offset derived from its mount point. Unlike
+ * a file, this marker needs no free space, and it disappears when the daemon exits. */
 static struct flock mark_of(const char *mountpoint)
 {
     return (struct flock){ .l_type = F_RDLCK,
@@ -376,8 +385,8 @@ int cache_db_lock_dir(const char *dir, const char *mountpoint, char **error)
     }
     if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
         struct flock mark = mark_of(mountpoint);
-        (void)fcntl(fd, F_OFD_SETLK,
-                    &mark); /* without it, a second mount waits instead of failing */
+        /* If this call fails, a second mount waits for the directory instead of failing. */
+        (void)fcntl(fd, F_OFD_SETLK, &mark);
         return fd;
     }
     int err = errno;
@@ -438,7 +447,7 @@ int64_t cache_db_synced_ms(const struct cache_db *db)
     return db->meta.synced_ms;
 }
 
-/* ---- writing ----------------------------------------------------------------------------------------------------------- */
+/* ---- writing --------------------------------------------------------------------------------- */
 
 static bool remove_file(struct cache_db *db, const char *name)
 {
@@ -450,7 +459,8 @@ static bool remove_files(struct cache_db *db)
     return remove_file(db, FILE_NAME) && remove_file(db, FILE_NAME "-journal");
 }
 
-/* Replaces an unusable file, and begins a transaction. SQLite gives its journal the mode of the file. */
+/* Creates a new database in place of any unusable file, and begins a transaction. SQLite gives its
+ * journal the same mode as the database file, 0600. */
 static bool create(struct cache_db *db)
 {
     if (!remove_files(db)) {
@@ -468,7 +478,7 @@ static bool create(struct cache_db *db)
     return is_created;
 }
 
-/* Makes the header that of this mount. */
+/* Sets the hosts, paths and identity hashes in db->meta to this mount's values. */
 static void claim(struct cache_db *db)
 {
     struct meta *meta = &db->meta;
@@ -543,7 +553,8 @@ static bool store_meta(struct cache_db *db)
     return is_stored;
 }
 
-/* Ends the transaction that the caller has begun. */
+/* Applies the changes, stores the metadata row, and commits the transaction that the caller has
+ * begun. */
 static bool apply_all(struct cache_db *db, const struct list *changes, bool may_add)
 {
     list_for_each (l, changes) {
@@ -567,8 +578,9 @@ int cache_db_commit(struct cache_db *db, const struct list *changes, int64_t syn
     return is_done ? 0 : -EIO;
 }
 
-/* On a full disk the journal has no room, but the rows can still be changed in place. A crash meanwhile may damage the copy, which
- * the next start detects. */
+/* On a full disk there is no room for the journal, but rows can still be changed in place. A failed
+ * transaction is therefore repeated with the journal in memory. A crash during that attempt may
+ * damage the database, which the daemon detects at its next start. */
 int cache_db_withdraw(struct cache_db *db, const struct list *changes, char **error)
 {
     zk_assert(db->sql);
@@ -593,9 +605,10 @@ int cache_db_discard(struct cache_db *db, char **error)
     return is_done ? 0 : -EIO;
 }
 
-/* ---- reading ----------------------------------------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------------- */
 
-/* A parent's path is a prefix of its children's, so this order puts it first. */
+/* A parent's path is a prefix of its children's paths, so ORDER BY parent returns parents before
+ * their children. */
 int cache_db_each(struct cache_db *db,
                   void (*fn)(void *arg, const char *path, const struct record *r,
                              struct slice bytes),
@@ -618,7 +631,8 @@ int cache_db_each(struct cache_db *db,
     return *error ? -EIO : 0;
 }
 
-/* The copy may have been made with other cache_paths. What the present ones omit is not kept up to date. */
+/* Returns the narrower of the path's scopes under the stored and the current cache_paths. The two
+ * settings can differ, and znodes that the current setting omits are no longer kept up to date. */
 static enum scope scope_in(const struct cache_db *db, const char *path)
 {
     enum scope stored = scope_of(db->meta.paths, path);
@@ -626,7 +640,8 @@ static enum scope scope_in(const struct cache_db *db, const char *path)
     return stored < wanted ? stored : wanted;
 }
 
-/* Whether the directory had children, none of which is in the copy. */
+/* Returns true if the directory's Stat counts children, but none of them is stored in the
+ * database. */
 static bool has_only_ephemerals(struct cache_db *db, const char *path, const struct record *r)
 {
     sqlite3_stmt *s = db->prepared[SELECT_NAMES];
@@ -639,7 +654,8 @@ static bool has_only_ephemerals(struct cache_db *db, const char *path, const str
     return !has_row;
 }
 
-/* False if there is none, or after a failure. Otherwise the caller calls release_record. */
+/* Looks up the record of path. Returns false if there is no record, or on failure. If it returns
+ * true, the caller must call release_record. */
 static bool find_record(struct cache_db *db, const char *path, struct record *out)
 {
     sqlite3_stmt *s = with_key(db, SELECT_RECORD, path);
@@ -656,7 +672,8 @@ static void release_record(struct cache_db *db, struct record *r)
     sqlite3_reset(db->prepared[SELECT_RECORD]);
 }
 
-/* Whether a path without a record is known not to exist. Below a directory that may not be listed, it is not. */
+/* Returns true if a path that has no record can be reported as nonexistent. That is not the case
+ * below a directory that the mount may not list, for example. */
 static bool is_absent(struct cache_db *db, const char *path, enum cache_db_ephemerals ephemerals)
 {
     struct record r = { 0 };
@@ -671,7 +688,8 @@ static bool is_absent(struct cache_db *db, const char *path, enum cache_db_ephem
     return is_known;
 }
 
-/* Fills in names, which the caller frees even after a failure. Returns a result of ZooKeeper. */
+/* Reads the names of a directory's children into names, which the caller frees even after a
+ * failure. Returns ZOK or ZKC_NO_MEMORY. */
 static int read_names(struct cache_db *db, const char *path, struct String_vector *names)
 {
     sqlite3_stmt *s = db->prepared[SELECT_NAMES];

@@ -3,8 +3,11 @@
 #define FUSEFS_CACHE_CACHE_DB_H
 
 /*
- * The disk cache's directory and its SQLite database; docs/dev/disk-cache.md has the format. Every call may block on the
- * disk. One thread at a time. Each *error is one line that the caller frees.
+ * Manages the disk cache's directory and its SQLite database, which holds a local copy of the
+ * ZooKeeper tree. docs/dev/disk-cache.md describes the format.
+ *
+ * Every function may block on disk I/O. Only one thread at a time may use a database. A message
+ * returned in *error is a single line, which the caller frees.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,7 +19,8 @@ struct cache_db;
 struct record;
 struct security;
 
-/* Borrowed for the life of the database. */
+/* The settings of a database. The pointers are borrowed, and must stay valid until the database is
+ * closed. */
 struct cache_db_setup {
     const char *dir;
     const char *hosts;
@@ -24,48 +28,62 @@ struct cache_db_setup {
     const struct security *security;
 };
 
-/* Creates the directory if it is missing, and checks that it is private. 0 or -errno with *error; -EPERM if it is not. */
+/* Creates the cache directory if it is missing, and checks that it belongs to this user and that
+ * other users cannot write to it. Returns 0, or -errno with a message in *error. The error is
+ * -EPERM if the check fails. */
 int cache_db_check_dir(const char *dir, char **error);
 
-/* Returns a descriptor that holds the directory's lock, or -errno with *error. -EBUSY: the daemon of another mount point has it.
- * -EWOULDBLOCK: an earlier daemon of this one has it, or one that does not say. */
+/* Locks the cache directory, and returns a descriptor that holds the lock. On failure, returns
+ * -errno with a message in *error. -EBUSY means that the daemon of another mount point holds the
+ * lock. -EWOULDBLOCK means that the holder is an earlier daemon of this mount point, or a process
+ * that has not recorded its mount point. */
 int cache_db_lock_dir(const char *dir, const char *mountpoint, char **error);
-/* Whether a mount holds that lock. */
+/* Returns true if a mount holds the lock on the cache directory. */
 bool cache_db_is_in_use(const char *dir);
 
-/* Verifies the copy in the directory, which the caller has locked. Returns 0, or -errno with *error. An unusable copy is no failure:
- * it is ignored, and *error says why. */
+/* Opens and verifies the database in the cache directory, which the caller must have locked.
+ * Returns 0, or -errno with a message in *error. If the database file is unusable, the function
+ * ignores the file, returns 0, and gives the reason in *error. */
 int cache_db_open(const struct cache_db_setup *setup, struct cache_db **out, char **error);
-/* db may be NULL. */
+/* Closes the database and frees db, which may be NULL. */
 void cache_db_close(struct cache_db *db);
 
-/* The wall-clock time at which the copy was last known to be current; 0: there is no copy. */
+/* Returns the wall-clock time at which the cached tree was last known to be current, or 0 if no
+ * tree is cached. */
 int64_t cache_db_synced_ms(const struct cache_db *db);
 
-/* Calls fn for each record, parents first. 0, or -EIO with *error; close the database then. */
+/* Calls fn for each stored znode, parents before their children. Returns 0, or -EIO with a message
+ * in *error, in which case the caller must close the database. */
 int cache_db_each(struct cache_db *db,
                   void (*fn)(void *arg, const char *path, const struct record *r,
                              struct slice bytes),
                   void *arg, char **error);
 
-/* Applies a list of struct mirror_change atomically and durably. If there is no copy, they become one. 0, or -EIO with *error; close
- * the database then. */
+/* Applies a list of struct mirror_change to the database, atomically and durably. If no usable
+ * database exists yet, creates it from these changes. Returns 0, or -EIO with a message in *error,
+ * in which case the caller must close the database. */
 int cache_db_commit(struct cache_db *db, const struct list *changes, int64_t synced_ms,
                     char **error);
-/* Applies those of the changes whose znodes the copy has, and keeps its time. It needs no free space. There must be a copy. 0, or
- * -EIO with *error; discard the copy then. */
+/* Applies only the changes to znodes that are already in the database, and does not advance the
+ * time at which the database was last current. This works even on a full disk. A usable database
+ * must exist. Returns 0, or -EIO with a message in *error, in which case the caller must call
+ * cache_db_discard. */
 int cache_db_withdraw(struct cache_db *db, const struct list *changes, char **error);
-/* Deletes the file, usable or not. There is no copy afterwards, even after -EIO with *error. */
+/* Deletes the database file, whether or not it is usable. Returns 0, or -EIO with a message in
+ * *error. In both cases db behaves afterwards as if no tree were cached. */
 int cache_db_discard(struct cache_db *db, char **error);
 
-/* The copy has no ephemerals. These are the ways to reply about a directory that had no other children. */
+/* The disk cache does not store ephemeral znodes. These values select how it replies about a
+ * directory whose children were all ephemeral. */
 enum cache_db_ephemerals {
-    CACHE_DB_EPHEMERALS_ABSENT,  /* it is empty */
-    CACHE_DB_EPHEMERALS_UNKNOWN, /* ZKC_OFFLINE, for its listing and for names in it */
+    CACHE_DB_EPHEMERALS_ABSENT, /* report the directory as empty */
+    /* Reply with ZKC_OFFLINE to a listing of the directory, and to a read of any name in it. */
+    CACHE_DB_EPHEMERALS_UNKNOWN,
 };
 
-/* Calls done once with what the ensemble replied to this read, or with ZKC_OFFLINE if the copy does not tell. 0, or -EIO with
- * *error and without that call; close the database then. */
+/* Serves a read from the database. Calls done once, with the stored reply of the ensemble, or with
+ * ZKC_OFFLINE if the database lacks the information, and returns 0. On failure, returns -EIO with a
+ * message in *error and does not call done; the caller must then close the database. */
 int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
                   enum cache_db_ephemerals ephemerals, zkc_done_fn done, void *arg, char **error);
 

@@ -23,11 +23,13 @@
 #define MODULE "cache"
 
 enum {
-    PASS_PAUSE_MS = 1000, /* between passes, so that a busy tree costs one commit a second */
-    HEARTBEAT_MS = 60000, /* between passes without a change, if recheck_time is 0 */
+    /* The pause between update passes, which limits the cache to one commit a second. */
+    PASS_PAUSE_MS = 1000,
+    /* The interval between update passes when nothing changes, if recheck_time is 0. */
+    HEARTBEAT_MS = 60000,
     RECHECK_ZNODES = 1000,
     OPEN_PAUSE_MS = 50,
-    LOCK_GRACE_MS = 5000, /* the previous daemon may hold the directory's lock for so long */
+    LOCK_GRACE_MS = 5000, /* how long the previous daemon may keep the directory locked */
     BACKOFF_MIN_MS = 2000,
     BACKOFF_MAX_MS = 3600 * 1000,
     TICK_MS = 1000,
@@ -42,38 +44,47 @@ struct disk_cache {
     pthread_t thread;
     bool has_thread;
 
-    atomic_bool can_serve; /* there is a copy, and the ensemble has not refused the identity */
-    _Atomic int64_t refusal_log_ms; /* monotonic; no refused read is logged before it */
-    atomic_bool is_booting;         /* disk_cache_boot was called, and no server has answered yet */
+    /* A cached tree exists, and the ensemble has not rejected the mount's credentials. */
+    atomic_bool can_serve;
+    /* The monotonic time before which no further refused read is logged. */
+    _Atomic int64_t refusal_log_ms;
+    atomic_bool is_booting; /* disk_cache_boot was called, and the session has not connected yet */
 
-    /* Held during a reply from the copy, which therefore cannot follow the event of a new connection. Taken before the core's
-     * lock, and never during disk I/O. */
+    /* Held while a reply from the disk cache is delivered, so that no such reply can follow the
+     * event that announces a new connection. It is taken before the core's lock, and is never held
+     * during disk I/O. */
     pthread_mutex_t reply_lock;
-    bool has_replied; /* by reply_lock: since the last connection */
+    /* Whether the disk cache has replied to a read since the last connection. Protected by
+     * reply_lock. */
+    bool has_replied;
 
-    pthread_mutex_t lock; /* a leaf; guards the following */
+    /* A leaf in the lock order. It protects the fields from here to is_stopped. */
+    pthread_mutex_t lock;
     pthread_cond_t wake;
-    struct list reads;     /* struct zk_request */
-    struct mirror *mirror; /* only the thread replaces it */
+    struct list reads;     /* the struct zk_request that wait for a reply from the cache */
+    struct mirror *mirror; /* only the cache's thread replaces this pointer */
     int64_t synced_ms;
     size_t bytes;
-    int64_t stop_ms; /* deadline of the last pass; 0: not stopping */
+    int64_t stop_ms; /* deadline for the final update; 0 unless the cache is stopping */
     bool was_connected;
     bool is_loaded;   /* the first attempt to open the database has ended */
-    bool is_verified; /* whether there is a copy is known */
+    bool is_verified; /* it is known whether a usable database exists */
     bool is_committing;
     bool is_stopped;
 
-    /* The thread's own. Times are monotonic, except for pass_wall_ms. */
+    /* Only the cache's thread uses the remaining fields. All times are monotonic, except for
+     * pass_wall_ms. */
     struct cache_db *db;
-    int lock_fd; /* holds the directory's lock; negative: not yet */
+    int lock_fd; /* holds the lock on the cache directory; negative until the lock is acquired */
     int backoff_ms;
     bool is_mirror_committed;
-    bool is_condemned; /* the file lacks a withdrawal, and could not be deleted */
+    /* The database file has missed a deletion or an ACL change. It must be deleted, but that has
+     * not been possible yet. */
+    bool is_condemned;
     bool has_open_warning;
     bool is_serving_logged;
     int64_t started_ms, open_ms, pass_ms, recheck_ms;
-    int64_t renew_ms; /* when a frozen mirror is replaced; 0: none is known to be */
+    int64_t renew_ms; /* when to replace the frozen mirror; 0 if no replacement is scheduled */
     int64_t pass_wall_ms;
 };
 
@@ -84,7 +95,8 @@ static struct zkc_state session_state(const struct disk_cache *c)
     return state;
 }
 
-/* A server without a quorum may have older data than the copy. */
+/* Returns true if the cache may be updated from the current connection. A read-only server does not
+ * qualify, because it has no quorum and may have older data than the cache. */
 static bool can_update(const struct disk_cache *c)
 {
     const struct zkc_state state = session_state(c);
@@ -97,7 +109,7 @@ static void unlock_and_wake(struct disk_cache *c)
     pthread_mutex_unlock(&c->lock);
 }
 
-/* ---- the mirror's reads, on any thread --------------------------------------------------------------------------------- */
+/* ---- the mirror's reads (any thread) --------------------------------------------------------- */
 
 static void send_reads(struct disk_cache *c);
 static void on_retry_due(void *arg, bool is_due);
@@ -173,7 +185,7 @@ static void send_reads(struct disk_cache *c)
     }
 }
 
-/* ---- the thread: the database ------------------------------------------------------------------------------------------ */
+/* ---- cache thread: database access ----------------------------------------------------------- */
 
 static void publish_copy(struct disk_cache *c)
 {
@@ -213,7 +225,8 @@ static void discard_copy(struct disk_cache *c)
     free(error);
 }
 
-/* Stores and frees the withdrawals. A copy that cannot take them is discarded, and so is a file that is being ignored. */
+/* Stores the withdrawals (deletions and ACL changes) in the database, and frees them. The database
+ * file is deleted if storing them fails, or if the file was being ignored as unusable. */
 static void store_withdrawals(struct disk_cache *c, struct list *withdrawals)
 {
     char *error = NULL;
@@ -265,14 +278,16 @@ static void open_db(struct disk_cache *c)
     c->open_ms = clock_now_ms() + (c->has_open_warning ? TICK_MS : OPEN_PAUSE_MS);
     free(error);
     if (c->has_open_warning) {
-        withdraw(c); /* or they would pile up */
+        /* Drain the pending deletions and ACL changes, which would otherwise accumulate. */
+        withdraw(c);
     } else if (c->db && c->is_condemned) {
         discard_copy(c);
     }
     publish_copy(c);
 }
 
-/* Verifies the file again, because after an error it may be intact or not. The mirror no longer matches it. */
+/* Logs and frees a database error, then reopens the database and verifies it, because the error may
+ * have damaged the file. Also freezes the mirror, which no longer matches the file. */
 static void recover_db(struct disk_cache *c, const char *operation, char *take_error)
 {
     log_warn(MODULE, "cannot %s %s", operation, take_error);
@@ -297,7 +312,9 @@ static void seed_mirror(struct disk_cache *c)
 {
     char *error = NULL;
     if (cache_db_each(c->db, seed_record, c, &error) != 0) {
-        discard_copy(c); /* the mirror could not watch all of it */
+        /* The mirror has not loaded every record, so it could not keep the whole database
+         * current. */
+        discard_copy(c);
         recover_db(c, "read", error);
     }
     pthread_mutex_lock(&c->lock);
@@ -308,7 +325,7 @@ static void seed_mirror(struct disk_cache *c)
     pthread_mutex_unlock(&c->lock);
 }
 
-/* Returns whether the changes are stored. */
+/* Commits the changes to the database. Returns true on success. */
 static bool store_changes(struct disk_cache *c, const struct list *changes)
 {
     char *error = NULL;
@@ -346,7 +363,7 @@ static void end_pass(struct disk_cache *c)
     c->pass_ms = clock_now_ms() + PASS_PAUSE_MS;
 }
 
-/* ---- the thread: the core's reads -------------------------------------------------------------------------------------- */
+/* ---- cache thread: serving the core's reads -------------------------------------------------- */
 
 struct cached_read {
     struct disk_cache *cache;
@@ -379,7 +396,9 @@ static void serve(struct disk_cache *c, struct zk_request *a)
                                                                   : MIRROR_GET_ACL;
     struct cached_read r = { c, a };
     char *error = NULL;
-    /* After a boot the sessions of the copy's time are long gone. A running mount has reason to think that they live. */
+    /* After a boot, the sessions that owned ephemeral znodes when the tree was cached have long
+     * ended, so those znodes count as absent. A mount that was already running must assume that
+     * they may still exist. */
     pthread_mutex_lock(&c->lock);
     bool is_running = c->was_connected || c->options.is_successor;
     pthread_mutex_unlock(&c->lock);
@@ -408,9 +427,11 @@ static void note_serving(struct disk_cache *c)
     c->is_serving_logged = is_serving;
 }
 
-/* ---- the thread: passes ------------------------------------------------------------------------------------------------ */
+/* ---- cache thread: update passes ------------------------------------------------------------- */
 
-/* The last complete copy stays, less its withdrawals. A new mirror reads everything again, with backoff. */
+/* Handles a mirror that has stopped updating the cache, and schedules its replacement with
+ * exponential backoff. The new mirror will read the whole tree again. Until then the last complete
+ * copy stays on disk, and only deletions and ACL changes are applied to it. */
 static void note_frozen(struct disk_cache *c)
 {
     pthread_mutex_lock(&c->lock);
@@ -428,7 +449,8 @@ static void note_frozen(struct disk_cache *c)
     c->backoff_ms = c->backoff_ms < BACKOFF_MAX_MS / 2 ? 2 * c->backoff_ms : BACKOFF_MAX_MS;
 }
 
-/* No read is outstanding, and only this thread starts a pass. */
+/* Replaces the frozen mirror with a new one. Freeing the old mirror is safe, because it has no read
+ * outstanding and only this thread starts reads by beginning a pass. */
 static void renew_mirror(struct disk_cache *c)
 {
     struct list withdrawals;
@@ -446,7 +468,9 @@ static void renew_mirror(struct disk_cache *c)
     publish_copy(c);
 }
 
-/* Every pass has a reply from a server, so the copy is current as of its start, unless it leaves deferred changes out. */
+/* Begins an update pass. Every pass receives at least one reply from a server, so once it is
+ * committed, the cache is known to be current as of the start of the pass. That time is not
+ * advanced if the pass leaves out deferred changes. */
 static void begin_pass(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
@@ -470,7 +494,8 @@ static int64_t max_ms(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-/* When the next pass may begin; INT64_MAX: not before another event. */
+/* Returns the time at which the next update pass may begin, or INT64_MAX if no pass can begin until
+ * the state changes. */
 static int64_t pass_due_ms_locked(const struct disk_cache *c)
 {
     if (!c->db || !can_update(c)) {
@@ -492,7 +517,9 @@ static bool is_finished_locked(const struct disk_cache *c, int64_t now_ms)
 
 typedef void (*task_fn)(struct disk_cache *c);
 
-/* Returns what must precede any read of the copy, or NULL. While passes can end, they store the withdrawals. */
+/* Returns the task that must run before any read is served from the database, or NULL. Deletions
+ * and ACL changes need such a task only while update passes cannot complete, because a pass
+ * normally stores them. */
 static task_fn urgent_task_locked(const struct disk_cache *c)
 {
     enum mirror_state state = mirror_state(c->mirror);
@@ -507,7 +534,9 @@ static task_fn urgent_task_locked(const struct disk_cache *c)
                                                                                    : NULL;
 }
 
-/* A mirror with unread withdrawals finishes them first, because its last resort makes their znodes unreadable. */
+/* Returns true if it is time to replace the frozen mirror. The mirror first gets up to HEARTBEAT_MS
+ * to read its pending ACL changes, because storing a change without the new ACL makes the znode
+ * unreadable in the cache. */
 static bool is_renewal_due_locked(const struct disk_cache *c, int64_t now_ms)
 {
     return c->renew_ms != 0 && now_ms >= c->renew_ms && c->stop_ms == 0 && c->db && can_update(c) &&
@@ -515,7 +544,8 @@ static bool is_renewal_due_locked(const struct disk_cache *c, int64_t now_ms)
            (!mirror_has_withdrawals(c->mirror) || now_ms >= c->renew_ms + HEARTBEAT_MS);
 }
 
-/* Returns what is due, or NULL after waiting for a change. */
+/* Returns the task that is due. If no task is due, waits for a wakeup or a timeout, after which it
+ * may return NULL. */
 static task_fn next_task_locked(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
@@ -539,7 +569,8 @@ static task_fn next_task_locked(struct disk_cache *c)
     const struct timespec until =
         clock_deadline(due_ms - now_ms < TICK_MS ? due_ms - now_ms : TICK_MS);
     if (pthread_cond_timedwait(&c->wake, &c->lock, &until) == ETIMEDOUT && c->db) {
-        return publish_copy; /* zkc has no event for a refused identity */
+        /* Poll for rejected credentials, because the ZooKeeper client raises no event for them. */
+        return publish_copy;
     }
     return NULL;
 }
@@ -570,7 +601,7 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
-/* ---- between the core and zkc ------------------------------------------------------------------------------------------ */
+/* ---- hooks between the core and the ZooKeeper client ----------------------------------------- */
 
 bool disk_cache_is_serving(const struct disk_cache *c, const struct zkc_state *state)
 {
@@ -603,7 +634,8 @@ bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request)
     return disk_cache_is_serving(c, &state) && enqueue(c, zk_request);
 }
 
-/* Applies an invalidation. The thread is woken only by the first one. */
+/* Calls fn on the mirror with the lock held. Wakes the cache's thread only if the mirror's state
+ * changes, so a burst of invalidations causes a single wakeup. */
 static void invalidate(struct disk_cache *c, void (*fn)(struct mirror *m, const char *path),
                        const char *path)
 {
@@ -626,8 +658,10 @@ static void withdraw_acl(struct mirror *m, const char *path)
     mirror_withdraw(m, path, false);
 }
 
-/* The session has one watch for each path and kind, so the core removes the mirror's watches with its own. Its deletions count
- * without a watch, which the first pass may not have set yet. */
+/* Updates the mirror after a reply to a request that is not a read. A session has only one watch
+ * for each path and kind, so when the core removes its watches, the mirror loses its own and must
+ * read the znode again. The mount's own deletions are recorded here, because the mirror may not
+ * have set a watch on the znode yet. */
 static void on_write_reply(struct disk_cache *c, const struct zk_request *a, int rc)
 {
     if (a->kind == ZK_REQUEST_UNWATCH || (a->kind == ZK_REQUEST_SET_ACL && rc != ZOK)) {
@@ -667,7 +701,8 @@ bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
     }
     if (!session_state(c).is_read_only) {
         pthread_mutex_lock(&c->lock);
-        mirror_observe(c->mirror, zk_request->path, result); /* the next tick starts the pass */
+        /* No wakeup is needed: the cache's thread starts any resulting pass at its next tick. */
+        mirror_observe(c->mirror, zk_request->path, result);
         pthread_mutex_unlock(&c->lock);
     }
     return false;
@@ -754,10 +789,12 @@ bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
     return c != NULL;
 }
 
-/* ---- start and stop ---------------------------------------------------------------------------------------------------- */
+/* ---- start and stop -------------------------------------------------------------------------- */
 
-/* umount(8) returns before the daemon has made its last update, so the lock may be held a little longer. A daemon whose mount lives
- * on in a container holds it for as long as that does, which must not keep the host from mounting again. */
+/* Locks the cache directory, retrying for up to LOCK_GRACE_MS unless this daemon takes over a
+ * running mount. The previous daemon may briefly keep the lock, because umount(8) returns before
+ * its final update. If the old mount lives on in a container, that daemon keeps the lock
+ * indefinitely, which must not prevent the host from mounting again. */
 static int lock_dir(const struct disk_cache_options *o, char **error)
 {
     int64_t deadline_ms = clock_now_ms() + (o->is_successor ? 0 : LOCK_GRACE_MS);
@@ -779,7 +816,8 @@ int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
     if (!options->dir) {
         return 0;
     }
-    /* A full or failing disk must not prevent the mount; the thread warns and retries. */
+    /* A full or failing disk must not prevent the mount. After such an error the cache's thread
+     * logs a warning and retries. */
     int fd = lock_dir(options, &error);
     if (fd == -EPERM || fd == -EACCES || fd == -ENOENT || fd == -ENOTDIR ||
         (fd == -EBUSY && !options->is_successor)) {

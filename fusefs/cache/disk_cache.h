@@ -3,14 +3,16 @@
 #define FUSEFS_CACHE_DISK_CACHE_H
 
 /*
- * -o cache_dir: a copy of the tree on the local disk, which replies to the core's reads during an outage. It sits between the
- * core and zkc, and shares the mount's session.
+ * The disk cache (-o cache_dir) keeps a copy of the ZooKeeper tree on the local disk, and serves
+ * the mount's reads from that copy during an outage. It sits between the mount's core and the
+ * ZooKeeper client (zkc), and shares the mount's session.
  *
- *      connected    watch events --> mirror.h --> reads of its own --> cache_db.h
- *      outage       the core's reads with ZKC_CACHED <---------------- cache_db.h
+ *      connected    watch events --> mirror.h --> the cache's own reads --> cache_db.h
+ *      outage       the core's reads with ZKC_CACHED <--------------------- cache_db.h
  *
- * Only its own thread uses the disk. Any thread may call, without the core's lock unless noted. A NULL cache is that of a mount
- * without the option, and does nothing.
+ * Only the cache's own thread accesses the database. Any thread may call these functions, but must
+ * not hold the core's lock unless a comment allows it. A mount without the option has a NULL cache,
+ * for which the functions do nothing, except where noted.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,62 +25,81 @@ struct security;
 struct zk_request;
 struct zkc;
 
-/* The pointers are borrowed for the life of the cache. */
+/* The settings of a disk cache. The pointers are borrowed, and must stay valid until the cache is
+ * freed. */
 struct disk_cache_options {
-    const char *dir;   /* NULL: no cache */
-    const char *paths; /* separated by colons; NULL: the whole tree */
+    const char *dir;   /* the cache directory; NULL disables the cache */
+    const char *paths; /* the subtrees to cache, separated by colons; NULL for the whole tree */
     int max_bytes;
-    int recheck_time_ms; /* 0: never */
-    bool is_successor;   /* the daemon takes a running mount over */
+    int recheck_time_ms; /* interval at which cached znodes are rechecked; 0 disables this */
+    bool is_successor;   /* this daemon takes over a running mount from an earlier daemon */
     const char *mountpoint;
     const char *hosts;
     const struct security *security;
 };
 
-/* Both are called on the cache's thread, for a request that it has taken. */
+/* The cache's thread calls one of these functions to complete a request that the cache has taken
+ * over from the ZooKeeper client. */
 struct disk_cache_callbacks {
-    zkc_done_fn reply;                           /* arg is the request */
-    void (*send)(struct zk_request *zk_request); /* a server has answered meanwhile */
+    zkc_done_fn reply; /* delivers the reply; its arg is the struct zk_request */
+    /* Sends the request to ZooKeeper after all, because the session has reconnected. */
+    void (*send)(struct zk_request *zk_request);
 };
 
 struct disk_cache_info {
     const char *state; /* "none", "updating", "current", "stale", "serving" */
-    int64_t
-        synced_ms; /* wall-clock time at which the copy was last known to be current; 0: there is none */
-    size_t bytes; /* of the last pass, as they count towards cache_max */
+    /* The wall-clock time at which the cached tree was last known to be current, or 0 if no tree
+     * is cached. */
+    int64_t synced_ms;
+    size_t bytes; /* size of the cached tree after the last update, as counted for cache_max */
 };
 
-/* Borrows zkc. *out is NULL without a directory. 0, or -errno after logging that the directory is unfit, or
- * that the daemon of another mount point uses it. It waits some seconds for a daemon that is exiting. A successor neither waits nor fails for that. */
+/*
+ * Creates the disk cache, which borrows zkc. Sets *out to NULL if no cache directory is configured.
+ * Returns 0, or logs an error and returns -errno if the directory is unsuitable or the daemon of
+ * another mount point is using it.
+ *
+ * If the directory is locked, waits a few seconds in case the holder is exiting. A daemon that
+ * takes over a running mount neither waits for the lock nor fails because of it.
+ */
 int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                    const struct disk_cache_callbacks *callbacks, struct disk_cache **out);
-/* Starts the thread. 0 or -errno. */
+/* Starts the cache's thread. Returns 0 or -errno. */
 int disk_cache_start(struct disk_cache *c);
-/* Stores the last changes if that takes less than timeout_ms, else the withdrawals, and ends the thread. Call it before zkc_stop. */
+/* Stores the pending changes and stops the cache's thread. If reading the changes takes longer than
+ * timeout_ms, stores only the deletions and ACL changes. Call this before zkc_stop. */
 void disk_cache_stop(struct disk_cache *c, int timeout_ms);
-/* Call it after zkc_stop. */
+/* Frees the cache. Call this after zkc_stop. */
 void disk_cache_free(struct disk_cache *c);
 
-/* No server has answered at the start: serves the copy without waiting for the session timeout. Waits until the copy is verified,
- * and returns whether there is one. */
+/* Makes the cache serve reads at once, without waiting for the session timeout. Call this if no
+ * server has responded at startup. Blocks until the cached tree has been verified, and returns true
+ * if it can be served. */
 bool disk_cache_boot(struct disk_cache *c);
-/* Whether reads go to the copy in this state of the session. Takes no lock. */
+/* Returns true if reads are served from the disk cache in this state of the session. Takes no lock,
+ * so the caller may hold the core's lock. */
 bool disk_cache_is_serving(const struct disk_cache *c, const struct zkc_state *state);
 
-/* Takes a request of the core instead of zkc, if it is a read that must not wait for a server now. */
+/* Offers a request to the cache before it is sent to ZooKeeper. Returns true if the cache takes the
+ * request over, which it does during an outage for reads that must not wait for a server. */
 bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request);
-/* Sees zkc's reply to a request of the core. True: the read has failed for lack of a server, and the cache takes it. */
+/* Shows the cache the reply to one of the core's requests, before the core receives it. Returns
+ * true if the request is a read that failed because no server was reachable, and the cache takes it
+ * over. */
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result);
 void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);
-/* Takes the place of disk_cache_on_watch for new data or names in a quiet directory, which can wait for the next recheck. */
+/* Call this instead of disk_cache_on_watch if the event reports new data or children in a directory
+ * that is marked as quiet. The cache then delays reading the change until its next periodic
+ * recheck. c must not be NULL. */
 void disk_cache_on_quiet_change(struct disk_cache *c, const char *path);
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name);
-/* Returns the event for the core. Replies from the copy have left no watches, so the next connection is a ZKC_NEW_SESSION, and no
- * such reply follows it. */
+/* Notifies the cache of a session event, and returns the event to pass on to the core. Replies from
+ * the disk cache set no watches, so after any such reply the next connection is reported as
+ * ZKC_NEW_SESSION. No reply from the disk cache is delivered after that event. */
 enum zkc_event disk_cache_on_session(struct disk_cache *c, enum zkc_event event);
 
-/* False without a cache. */
+/* Fills in *out with the cache's status. Returns false if the mount has no disk cache. */
 bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out);
 
 #endif

@@ -14,48 +14,61 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 
-/* Of one visit; then the znode waits for the next pass. */
+/* How often the reads of one znode may be restarted before the znode is postponed to the next
+ * pass. */
 enum { RESTARTS_MAX = 3 };
 
-/* By how much a new ACL may enlarge a record of a frozen copy. */
+/* The number of bytes by which a record may grow when an ACL change is stored outside a regular
+ * commit. A larger record is replaced with a record that denies every read. */
 enum { WITHDRAWAL_SLACK_BYTES = 1024 };
 
 enum need { NEED_NOTHING, NEED_LATER_VISIT, NEED_CHECK, NEED_VISIT };
 
 struct node {
-    struct hlink hash; /* first */
+    struct hlink hash; /* must be the first member */
     struct list all;
     struct list sibling;
     struct list children;
-    struct list work;      /* in deferred, dirty or queue, unless it needs nothing */
-    struct list withdrawn; /* in withdrawn, until a pass has read it again; else empty */
+    /* Links the node into mirror.deferred, mirror.dirty or mirror.queue, unless need is
+     * NEED_NOTHING. */
+    struct list work;
+    /* Links the node into mirror.withdrawn from its deletion or ACL change until a pass has read it
+     * again. Empty at other times. */
+    struct list withdrawn;
     struct node *parent;
-    struct visit *visit; /* NULL: none is running */
+    struct visit *visit; /* the reads in progress for this znode, or NULL */
     enum need need;
-    bool is_pinned;   /* named by the paths, or an ancestor: watched even while it does not exist */
-    bool is_ancestor; /* its children are not listed */
-    bool is_listed;   /* while a listing is compared */
-    bool is_deleted;  /* why it is in withdrawn; false: it has a new ACL */
-    bool
-        is_verified; /* this mirror has read the record, so an equal Stat means that it is current */
-    size_t record_bytes;  /* 0: it has no record */
-    uint64_t record_hash; /* 0: the copy may have another record */
-    unsigned parts;       /* of the record */
-    struct Stat stat;     /* of the record */
+    /* The znode is named in cache_paths, or is an ancestor of such a znode. It is watched even
+     * while it does not exist. */
+    bool is_pinned;
+    /* The znode is only an ancestor of a cached subtree, so its children are not listed. */
+    bool is_ancestor;
+    bool is_listed; /* temporary mark: the znode is in the listing that is being compared */
+    /* Why the node is in mirror.withdrawn: true for a deletion, false for a new ACL. */
+    bool is_deleted;
+    /* This mirror has read the record from the ensemble, so an unchanged Stat proves that the
+     * record is current. */
+    bool is_verified;
+    size_t record_bytes;  /* size of the znode's encoded record; 0 if it has none */
+    uint64_t record_hash; /* hash of the encoded record; 0 if the record on disk may differ */
+    unsigned parts;       /* the RECORD_ bits of the znode's record */
+    struct Stat stat;     /* the Stat in the znode's record */
     char path[];
 };
 
 struct visit {
-    struct mirror_read read; /* first */
-    struct list link;        /* in ready, while no read is outstanding */
-    struct node *node;       /* NULL: it has been deleted */
-    bool only_checks;        /* a difference makes the node dirty */
-    bool is_listed;          /* getChildren has succeeded */
+    struct mirror_read read; /* must be the first member */
+    struct list link;        /* in mirror.ready while the next read waits to be sent */
+    struct node *node;       /* NULL if the node was removed during the visit */
+    /* The visit only compares the Stat, and marks the node dirty if the Stat has changed. */
+    bool only_checks;
+    bool is_listed; /* getChildren has succeeded */
     int restarts;
-    struct record record; /* so far; its data are owned */
+    struct record record; /* the parts that have been read so far; owns its data */
 };
 
-/* A reply to the core that came before the seed was complete. */
+/* A reply that was passed to mirror_observe before the existing records had been loaded. It is kept
+ * until mirror_end_seed. */
 struct observation {
     struct list link;
     int rc;
@@ -71,29 +84,31 @@ struct mirror {
     size_t max_bytes;
     uint64_t seed;
     struct htable nodes;
-    struct list all;         /* struct node, in the order of their next recheck */
-    struct list deferred;    /* struct node, with NEED_LATER_VISIT */
-    struct list dirty;       /* struct node, for the next pass */
-    struct list queue;       /* struct node, for this pass */
-    struct list ready;       /* struct visit */
-    struct list changes;     /* struct mirror_change */
-    struct list withdrawals; /* struct mirror_change */
-    struct list withdrawn;   /* struct node */
-    struct list early;       /* struct observation */
+    struct list all;         /* every struct node, in the order in which they are rechecked */
+    struct list deferred;    /* the nodes that wait for mirror_end_deferral */
+    struct list dirty;       /* the nodes to read in the next pass */
+    struct list queue;       /* the nodes to read in the current pass */
+    struct list ready;       /* the visits whose next read can be sent */
+    struct list changes;     /* list of struct mirror_change */
+    struct list withdrawals; /* list of struct mirror_change: deletions and ACL changes */
+    struct list withdrawn;   /* the nodes that were reported as deleted or as having a new ACL */
+    struct list early;       /* list of struct observation */
     size_t visits;
     size_t outstanding;
     size_t path_bytes;
     size_t record_bytes;
-    size_t unvisited;  /* nodes at the front of all that this pass still has to queue */
-    bool is_all_dirty; /* for the next pass */
+    /* The number of nodes at the front of the list `all` that the current pass has yet to queue. */
+    size_t unvisited;
+    bool is_all_dirty; /* the next pass must read every znode */
     bool is_in_pass;
     bool is_seeded;
-    bool has_untaken; /* withdrawn has nodes that mirror_take_withdrawals must return */
-    bool has_failed;  /* it sends no more reads */
-    int error;        /* not ZOK: it is frozen */
+    /* The list `withdrawn` has nodes that mirror_take_withdrawals has yet to return. */
+    bool has_untaken;
+    bool has_failed; /* the mirror sends no more reads */
+    int error;       /* the reason why the mirror is frozen, or ZOK */
 };
 
-/* ---- nodes ------------------------------------------------------------------------------------------------------------- */
+/* ---- nodes ----------------------------------------------------------------------------------- */
 
 static struct node *find(const struct mirror *m, const char *path)
 {
@@ -124,7 +139,9 @@ static void fail(struct mirror *m, int rc)
     m->has_failed = true;
 }
 
-/* A pass may find the new name of a moved subtree before it misses the old one. So it may exceed the limit until its end. */
+/* Freezes the mirror if its size exceeds limit. During a pass the callers allow twice the
+ * configured size, because a pass may find a moved subtree under its new name before it notices
+ * that the old name is gone. */
 static void check_size(struct mirror *m, size_t limit)
 {
     if (mirror_bytes(m) > limit) {
@@ -151,7 +168,8 @@ static struct node *add_node(struct mirror *m, struct node *parent, const char *
     return n;
 }
 
-/* Takes the record's memory. An empty one deletes. */
+/* Appends a change to the list, and takes ownership of the record's memory. An empty record means
+ * that the znode is deleted. */
 static void add_change(struct list *changes, const char *path, struct buf record)
 {
     size_t path_bytes = strlen(path) + 1;
@@ -169,7 +187,7 @@ static void add_deletion(struct mirror *m, const char *path)
     }
 }
 
-/* Returns the record of a znode that this identity may not read at all. */
+/* Returns an encoded record that makes the cache deny every read of the znode. */
 static struct buf refusing_record(void)
 {
     struct buf bytes = BUF_EMPTY;
@@ -228,7 +246,9 @@ static void remove_subtree(struct mirror *m, struct node *top)
     }
 }
 
-/* names may be NULL. Locks are left out by name, ephemerals once their Stat is known. */
+/* Makes the children of dir match the listing in names; NULL means no children. Lock znodes are
+ * recognised by name and skipped. Ephemeral znodes are left out of the cache later, once their Stat
+ * is known. */
 static void set_children(struct mirror *m, struct node *dir, const struct String_vector *names)
 {
     for (int i = 0; names && i < names->count; i++) {
@@ -255,7 +275,8 @@ static void set_children(struct mirror *m, struct node *dir, const struct String
     }
 }
 
-/* Adds the nodes from the root down to the first one that is in a subtree. */
+/* Adds pinned nodes, which are never removed, for the path top and its ancestors. It works down
+ * from the root, and stops after the first node that lies inside a cached subtree. */
 static void pin(struct mirror *m, const char *top, size_t top_len)
 {
     struct node *n = NULL;
@@ -271,7 +292,7 @@ static void pin(struct mirror *m, const char *top, size_t top_len)
     }
 }
 
-/* ---- visits ------------------------------------------------------------------------------------------------------------ */
+/* ---- visits ---------------------------------------------------------------------------------- */
 
 static void clear_record(struct visit *v)
 {
@@ -322,7 +343,8 @@ static void postpone(struct mirror *m, struct visit *v)
     end_visit(m, v);
 }
 
-/* The znode was replaced or got another ACL between two replies. */
+/* Starts the reads of a znode again, because it was replaced or its ACL changed between two
+ * replies. After RESTARTS_MAX restarts, postpones the znode to the next pass. */
 static void restart(struct mirror *m, struct visit *v)
 {
     clear_record(v);
@@ -338,7 +360,9 @@ static bool has_same_acl(const struct Stat *a, const struct Stat *b)
     return a->czxid == b->czxid && a->ctime == b->ctime && a->aversion == b->aversion;
 }
 
-/* Whether the record is current. stat is NULL if it may not be read. The times reveal an ensemble that was rebuilt. */
+/* Returns true if the node's record is still current according to stat, which is NULL if the mount
+ * may not read the Stat. The timestamps are compared too, because a rebuilt ensemble can repeat
+ * zxids. */
 static bool is_current(const struct node *n, const struct Stat *stat)
 {
     if (!n->is_verified) {
@@ -351,7 +375,9 @@ static bool is_current(const struct node *n, const struct Stat *stat)
            n->stat.mtime == stat->mtime && (n->is_ancestor || n->stat.pzxid == stat->pzxid);
 }
 
-/* Merges a reply's Stat into the record, whose fields about children stay those of the listing. False: they do not fit. */
+/* Stores a reply's Stat in the visit's record, unless the record already has a Stat, so that the
+ * fields about children keep matching the listing. Returns false if the two Stats belong to
+ * different znodes or ACL versions. */
 static bool merge_stat(struct visit *v, const struct Stat *stat)
 {
     struct record *r = &v->record;
@@ -376,11 +402,13 @@ static void on_missing(struct mirror *m, struct visit *v)
         end_visit(m, v);
     } else {
         v->only_checks = true;
-        read_first(m, v); /* only exists leaves a watch for its creation */
+        /* Only an exists request can set a watch for the creation of a missing znode. */
+        read_first(m, v);
     }
 }
 
-/* Its node stays, so that the next listing of the directory does not read it again. */
+/* Drops the record of a znode that turned out to be ephemeral. The node stays in memory, so that
+ * the next listing of its directory does not cause the znode to be read again. */
 static void on_ephemeral(struct mirror *m, struct visit *v)
 {
     drop_record(m, v->node);
@@ -443,7 +471,8 @@ static void on_data(struct mirror *m, struct visit *v, const struct zkc_result *
     continue_with(m, v, MIRROR_GET_ACL);
 }
 
-/* Takes the memory of bytes, which are r's encoding. */
+/* Makes r the node's record, and queues any resulting change for the database. bytes is the
+ * encoding of r, and the function takes ownership of it. */
 static void set_record(struct mirror *m, struct node *n, const struct record *r, struct buf bytes)
 {
     const struct slice encoded = { buf_head(&bytes), (int32_t)buf_readable(&bytes) };
@@ -517,7 +546,7 @@ void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zk
     }
 }
 
-/* Returns the first node of the rotation, and makes it the last. */
+/* Moves the first node of m->all to the end of that list, and returns the node. */
 static struct node *rotate(struct mirror *m)
 {
     struct node *n = list_entry(list_take_front(&m->all), struct node, all);
@@ -558,7 +587,7 @@ struct mirror_read *mirror_next_read(struct mirror *m)
     return NULL;
 }
 
-/* ---- passes ------------------------------------------------------------------------------------------------------------ */
+/* ---- passes ---------------------------------------------------------------------------------- */
 
 void mirror_begin_pass(struct mirror *m)
 {
@@ -581,7 +610,9 @@ void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdr
             list_remove(l);
         }
     }
-    m->has_untaken = !list_is_empty(&m->withdrawn); /* the changes may have their old records */
+    /* The changes just returned may hold outdated records of the nodes that remain in m->withdrawn,
+     * so those nodes must be withdrawn from the database again. */
+    m->has_untaken = !list_is_empty(&m->withdrawn);
 }
 
 void mirror_free_changes(struct list *changes)
@@ -609,7 +640,8 @@ void mirror_defer(struct mirror *m, const char *path)
     }
     if (n->need != NEED_NOTHING) {
         schedule(&m->dirty, n, NEED_VISIT);
-    } else if (n->record_bytes > 0 || n->visit || n->is_pinned) { /* else an ephemeral */
+    } else if (n->record_bytes > 0 || n->visit || n->is_pinned) {
+        /* The condition skips ephemeral znodes, which have a node but no record. */
         schedule(&m->deferred, n, NEED_LATER_VISIT);
     }
 }
@@ -649,7 +681,7 @@ void mirror_recheck(struct mirror *m, size_t count)
     }
 }
 
-/* ---- withdrawals ------------------------------------------------------------------------------------------------------- */
+/* ---- withdrawals ----------------------------------------------------------------------------- */
 
 static void withdraw_node(struct mirror *m, struct node *n, bool is_deleted)
 {
@@ -665,7 +697,7 @@ static void withdraw_node(struct mirror *m, struct node *n, bool is_deleted)
     m->has_untaken = true;
 }
 
-/* Returns the next node of a walk through top's subtree, or NULL. */
+/* Returns the node after n in a preorder walk of top's subtree, or NULL at the end. */
 static struct node *next_below(struct node *n, const struct node *top)
 {
     if (!list_is_empty(&n->children)) {
@@ -727,7 +759,7 @@ static void withdraw_unlisted(struct mirror *m, struct node *dir, const struct S
     }
 }
 
-/* False without memory; to is then to be freed all the same. */
+/* Copies a list of names. Returns false if memory runs out; the caller must free `to` even then. */
 static bool copy_names(struct String_vector *to, const struct String_vector *from)
 {
     to->data = try_calloc((size_t)from->count + 1, sizeof(*to->data));
@@ -756,7 +788,9 @@ static void keep_observation(struct mirror *m, const char *path, const struct zk
     if (result->rc == ZOK && result->names) {
         o->has_names = copy_names(&o->names, result->names);
         if (!o->has_names) {
-            mirror_withdraw(m, path, false); /* any of its children may be gone */
+            /* Without the listing, any child may have been deleted, so make the directory
+             * unreadable. */
+            mirror_withdraw(m, path, false);
         }
     }
 }
@@ -790,10 +824,12 @@ void mirror_observe(struct mirror *m, const char *path, const struct zkc_result 
                     : result->rc == ZNOAUTH && (n->parts & RECORD_DATA)) {
         withdraw_node(m, n, false);
     } else if (result->rc == ZOK && !(n->parts & RECORD_STAT)) {
-        schedule(&m->dirty, n, NEED_VISIT); /* it has become readable */
+        schedule(&m->dirty, n, NEED_VISIT); /* the znode has become readable */
     }
     if (result->rc == ZOK || result->rc == ZNOAUTH) {
-        n->is_deleted = false; /* at most replaced, and then it must not look absent */
+        /* The znode exists, although it may have been replaced, so the cache must not report it as
+         * missing. */
+        n->is_deleted = false;
     }
     if (stat && result->names && stat->pzxid != n->stat.pzxid) {
         withdraw_unlisted(m, n, result->names);
@@ -816,10 +852,12 @@ void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals)
         schedule(&m->dirty, n, NEED_VISIT);
     }
     m->has_untaken = false;
-    free_observations(m); /* without a seed there is no copy to compare them with */
+    /* If the existing records were never loaded, there is nothing to compare the saved replies
+     * with. */
+    free_observations(m);
 }
 
-/* ---- the whole --------------------------------------------------------------------------------------------------------- */
+/* ---- life cycle and state -------------------------------------------------------------------- */
 
 struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
 {
@@ -856,7 +894,7 @@ void mirror_seed(struct mirror *m, const char *path, const struct record *r, str
     if (n) {
         note_record(m, n, r, bytes);
     } else {
-        add_deletion(m, path); /* cache_paths no longer names it */
+        add_deletion(m, path); /* the znode is no longer covered by cache_paths */
     }
 }
 

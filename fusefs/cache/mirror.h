@@ -3,22 +3,26 @@
 #define FUSEFS_CACHE_MIRROR_H
 
 /*
- * Decides what to read from the ensemble to keep the disk cache complete. It holds each znode's Stat, but no data. Pure.
+ * The mirror decides which znodes to read from the ensemble in order to keep the disk cache
+ * complete and current. It holds each znode's Stat in memory, but not its data. It performs no I/O.
  *
- *      watch event --> dirty znodes --> pass: reads --> changes, which the caller commits in one transaction
+ *      watch event --> dirty znodes --> pass --> changes, committed in one transaction
  *
- * A pass visits the znodes that were dirty at its start, and the new ones that it finds below them. Later events wait for the
- * next pass, so a pass ends however busy the tree is. A visit leaves a child watch and a data watch:
+ * A pass is one round of reads. It visits the znodes that were dirty when it began, and any new
+ * znodes that it finds below them. Later events wait for the next pass, so a pass ends no matter
+ * how busy the tree is. A visit is the following series of reads of one znode, which sets a child
+ * watch and a data watch:
  *
  *      getChildren --+-- same Stat --> exists
  *                    +-- changed ----> getData --> getACL --> record
  *
- * The replies of a visit must have one czxid and one ACL version, or it starts again. So data are never stored with an ACL that
- * they did not have.
+ * All replies of a visit must have the same czxid and ACL version, or the visit starts again. Data
+ * are therefore never stored with an ACL that they did not have.
  *
- * A withdrawal is a change that takes something back: a deletion, or a new ACL or czxid. It must reach the copy even if its pass
- * does not, so the mirror also keeps it in a list of its own. A frozen mirror, such as one above the size limit, adds no znodes and
- * returns only withdrawals.
+ * A withdrawal is a change that may forbid serving what is cached: a deletion, a new ACL or a new
+ * czxid. It must reach the disk even if its pass is never committed, so the mirror also keeps
+ * withdrawals in a separate list. The mirror is frozen when it exceeds the size limit or an error
+ * occurs. A frozen mirror adds no znodes and returns only withdrawals.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -32,84 +36,104 @@
 struct mirror;
 struct record;
 
-/* What a znode counts towards the size limit, beside its path and its record. */
+/* The fixed overhead that each znode counts towards the cache's size limit, in addition to its path
+ * and its stored record. */
 enum { MIRROR_ZNODE_BYTES = 128 };
 
-/* Visits at a time, each with one read in flight. This is the disk cache's share of the mount's window. */
+/* The maximum number of znodes that are read concurrently, each with one request in flight. This is
+ * the disk cache's share of the mount's limit on background reads. */
 enum { MIRROR_VISITS_MAX = 64 };
 
+/* The state of the mirror, which determines the functions that the caller must call next. */
 enum mirror_state {
     MIRROR_NEW, /* call mirror_seed and mirror_end_seed */
     MIRROR_CLEAN,
     MIRROR_DIRTY,   /* call mirror_begin_pass */
     MIRROR_READING, /* call mirror_next_read and mirror_on_reply */
     MIRROR_READ,    /* call mirror_end_pass */
-    MIRROR_FAILED,  /* for good, and no read is outstanding; see mirror_error */
+    /* Failed permanently, with no read outstanding. mirror_error returns the cause. */
+    MIRROR_FAILED,
 };
 
 enum mirror_read_kind { MIRROR_CHILDREN, MIRROR_EXISTS, MIRROR_GET, MIRROR_GET_ACL };
 
-/* Owned by the mirror, and valid until its reply. All but MIRROR_GET_ACL must leave a watch. */
+/* A read that the caller must send to ZooKeeper. The mirror owns the struct, which stays valid
+ * until mirror_on_reply is called for it. Every kind of read except MIRROR_GET_ACL must set a
+ * watch. */
 struct mirror_read {
     enum mirror_read_kind kind;
     char *path;
-    void *sender; /* for the caller */
-    int retry_ms; /* the same */
+    void *sender; /* for the caller's own use */
+    int retry_ms; /* for the caller's own use */
 };
 
 struct mirror_change {
     struct list link;
-    struct buf record; /* empty: the znode is deleted */
+    struct buf record; /* the znode's encoded record; empty if the znode was deleted */
     char path[];
 };
 
-/* paths is borrowed; see scope.h. The first pass reads every znode, and returns those that differ from the seed. */
+/* Creates a mirror of the subtrees in paths, which is borrowed (scope.h has its format). The first
+ * pass reads every znode, and returns the znodes that differ from the records given to
+ * mirror_seed. */
 struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed);
-/* No read may be outstanding. m may be NULL. */
+/* Frees the mirror, which may be NULL. No read may be outstanding. */
 void mirror_free(struct mirror *m);
 
-/* Takes a record of the existing copy, and its encoding. Parents come before their children. */
+/* Loads one record of the existing disk cache into the mirror. bytes is the encoding of r. Parents
+ * must be loaded before their children. */
 void mirror_seed(struct mirror *m, const char *path, const struct record *r, struct slice bytes);
-/* Also applies the withdrawals and observations that have come meanwhile. */
+/* Ends the loading of existing records, and applies the calls of mirror_withdraw and mirror_observe
+ * that were made before it was complete. */
 void mirror_end_seed(struct mirror *m);
 
 enum mirror_state mirror_state(const struct mirror *m);
-/* Why it is frozen or has failed: ZKC_TOO_LARGE, ZKC_NO_MEMORY, the result of a read, or what mirror_freeze was given. Else ZOK. */
+/* Returns the reason why the mirror is frozen or has failed: ZKC_TOO_LARGE, ZKC_NO_MEMORY, the
+ * result of a failed read, or the code that was passed to mirror_freeze. Returns ZOK for a healthy
+ * mirror. */
 int mirror_error(const struct mirror *m);
-/* For good. */
+/* Freezes the mirror permanently, with rc as the reason. From then on it adds no znodes, and
+ * reports only deleted or replaced znodes and ACL changes. */
 void mirror_freeze(struct mirror *m, int rc);
-/* What counts towards the size limit. */
+/* Returns the number of bytes that count towards the cache's size limit. */
 size_t mirror_bytes(const struct mirror *m);
 
-/* The znode may have changed, or lost a watch. Paths that the mirror does not hold are ignored. */
+/* Schedules the znode to be read again, because it may have changed or lost a watch. Ignores paths
+ * that the mirror does not track. */
 void mirror_invalidate(struct mirror *m, const char *path);
-/* The znode has new data or children, which no pass reads before mirror_end_deferral, unless the znode is due for another reason.
- * Until then that watch is not renewed, so further changes cost nothing. The other one still reports a deletion. */
+/* Records that the znode has new data or children, but delays reading it until mirror_end_deferral,
+ * unless it must be read for another reason. The watch that fired is not renewed in the meantime,
+ * so further changes cost nothing. The znode's other watch still reports a deletion. */
 void mirror_defer(struct mirror *m, const char *path);
 void mirror_end_deferral(struct mirror *m);
 bool mirror_has_deferred(const struct mirror *m);
-/* Like mirror_invalidate, for the znode and its children. */
+/* Schedules the znode and its direct children to be read again. */
 void mirror_invalidate_dir(struct mirror *m, const char *path);
 void mirror_invalidate_all(struct mirror *m);
-/* The znode is known to be deleted, or else to have a new ACL. */
+/* Records that the znode was deleted or, if is_deleted is false, that it has a new ACL. */
 void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted);
-/* The znode exists. If it was withdrawn as deleted, it has been replaced, and counts as one with a new ACL. */
+/* Records that the znode exists. If mirror_withdraw had reported it as deleted, it has been
+ * recreated, and is now treated as a znode with a new ACL. */
 void mirror_note_created(struct mirror *m, const char *path);
-/* Takes the reply to a read of the core, which may reveal a deletion or a new ACL. No watch reports the latter. */
+/* Inspects the reply to one of the mount's ordinary reads. The reply may reveal a
+ * deletion, or an ACL change, which no watch reports. */
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result);
-/* Has the next pass compare the Stats of the next count znodes, in rotation. */
+/* Makes the next pass check whether the Stats of count znodes are still current. Successive calls
+ * cycle through all znodes. */
 void mirror_recheck(struct mirror *m, size_t count);
 
 void mirror_begin_pass(struct mirror *m);
-/* NULL if there is none to send now. */
+/* Returns the next read to send to ZooKeeper, or NULL if there is none at the moment. */
 struct mirror_read *mirror_next_read(struct mirror *m);
 void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result);
-/* Appends the pass's struct mirror_change, oldest first, and the withdrawals, which are needed only if the changes are not
- * committed. A frozen mirror has no changes. */
+/* Ends the pass, and appends its results to two lists of struct mirror_change. changes receives all
+ * changes, oldest first, or nothing if the mirror is frozen. withdrawals receives the deletions and
+ * ACL changes, which the caller needs only if it does not commit changes. */
 void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdrawals);
 
 bool mirror_has_withdrawals(const struct mirror *m);
-/* Appends them, for when no pass can end. A znode whose new ACL has not been read yet gets a record that refuses every read. */
+/* Appends the pending deletions and ACL changes to withdrawals. Use this when no pass can complete.
+ * A znode whose new ACL has not been read yet gets a record that denies every read. */
 void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals);
 
 void mirror_free_changes(struct list *changes);

@@ -15,7 +15,8 @@
 #include "common/xalloc.h"
 #include "client/security.h"
 
-/* Of PBKDF2, which slows down guessing a password from the file. Part of the format. */
+/* The number of PBKDF2 iterations, which slow down attempts to guess a password from the cache
+ * file. This number is part of the file format. */
 enum { ITERATIONS = 20000 };
 
 bool owner_is_same_ensemble(const char *a, const char *b)
@@ -41,7 +42,8 @@ static void add(EVP_MD_CTX *digest, const char *kind, const char *text)
                  EVP_DigestUpdate(digest, text, strlen(text) + 1));
 }
 
-/* Only the subject, so that a renewed certificate is the same identity. */
+/* Adds the subject of the client certificate to the digest. The rest of the certificate is left
+ * out, so that renewing it does not change the identity. */
 static void add_certificate(EVP_MD_CTX *digest, const struct security *s)
 {
     char *error = NULL;
@@ -58,7 +60,8 @@ static void add_certificate(EVP_MD_CTX *digest, const struct security *s)
     free(error);
 }
 
-/* The principal of kinit's ticket, which may have expired. */
+/* Adds the principal of the default Kerberos ticket cache, which kinit fills, to the digest. The
+ * ticket itself may have expired. */
 static void add_ticket(EVP_MD_CTX *digest)
 {
     krb5_context context = NULL;
@@ -85,8 +88,9 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Sorted and without repetitions, because a rotation may list a user's old and new password together. Credentials without a colon,
- * such as a token, name no user. */
+/* Adds the scheme and user name of each login to the digest. They are sorted and deduplicated,
+ * because a user may be listed with both the old and the new password while the password is being
+ * changed. Credentials without a colon, such as a token, have an empty user name. */
 static void add_names(EVP_MD_CTX *digest, const struct auth_list *auths)
 {
     char **names = xcalloc(auths->count + 1, sizeof(*names));

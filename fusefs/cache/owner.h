@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CACHE_OWNER_H
 #define FUSEFS_CACHE_OWNER_H
 
-/* The ensemble and the identity that a disk cache belongs to. */
+/* Identifies the ensemble and the client identity that a disk cache belongs to, so that a mount
+ * does not serve data that were cached for another ensemble or identity. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -10,15 +11,20 @@ struct security;
 
 enum { OWNER_SALT_BYTES = 16, OWNER_HASH_BYTES = 32 };
 
-/* Whether two connection strings have the same chroot and a server in common. So members can be replaced one by one. */
+/* Returns true if two connection strings have the same chroot and at least one server in common.
+ * One common server is enough, so that members can be replaced one at a time. */
 bool owner_is_same_ensemble(const char *a, const char *b);
 
 enum owner_proof {
-    OWNER_BY_NAMES, /* the set of schemes and user names, which a new password does not change */
-    OWNER_BY_CREDENTIALS, /* with the passwords, in the file's order; all that releases before 0.2.0 know */
+    /* Hashes the set of schemes and user names, so a password change keeps the identity. */
+    OWNER_BY_NAMES,
+    /* Hashes the logins with their passwords, in the order of the credentials file. Releases before
+     * 0.2.0 support only this hash. */
+    OWNER_BY_CREDENTIALS,
 };
 
-/* Hashes the logins, the certificate's subject and the Kerberos principal. Reads their files, and uses no network. */
+/* Computes a salted hash of the mount's logins, its certificate's subject and its Kerberos
+ * principal. May read the files that hold them, but does not use the network. */
 void owner_hash_identity(const struct security *s, enum owner_proof proof,
                          const uint8_t salt[OWNER_SALT_BYTES], uint8_t out[OWNER_HASH_BYTES]);
 

@@ -7,8 +7,8 @@
 #include "client/base/acl_text.h"
 
 enum {
-    FIXED_BYTES = 80,     /* parts, Stat, the ACL's count and the data's length */
-    ACL_ENTRY_BYTES = 12, /* without its strings */
+    FIXED_BYTES = 80,     /* size of the parts mask, the Stat, the ACL count and the data length */
+    ACL_ENTRY_BYTES = 12, /* size of an ACL entry, excluding the text of its scheme and id */
 };
 
 static void put_stat(struct buf *out, const struct Stat *s)

@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CACHE_RECORD_H
 #define FUSEFS_CACHE_RECORD_H
 
-/* One znode of the disk cache, and its encoding (docs/dev/disk-cache.md). Pure. */
+/* Defines the record that the disk cache stores for each znode, and encodes and decodes it.
+ * docs/dev/disk-cache.md describes the format. This module performs no I/O. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -10,7 +11,8 @@
 
 #include "common/proto/wire.h"
 
-/* The parts that the ensemble lets this identity read. The others were refused with NOAUTH. */
+/* Bits for record.parts, which says what the mount's identity may read of a znode. A cleared bit
+ * means that the ensemble refused the read with NOAUTH. */
 enum { RECORD_STAT = 1, RECORD_DATA = 2, RECORD_ACL = 4 };
 
 struct record {
@@ -20,10 +22,11 @@ struct record {
     struct slice data;
 };
 
-/* Appends the encoding. False without memory. */
+/* Appends the encoded record to out. Returns false if memory runs out. */
 bool record_encode(const struct record *r, struct buf *out);
 
-/* out->data points into bytes, and the caller passes out->acl to acl_free. False if the bytes are no record. */
+/* Decodes a record, and returns false if the bytes are malformed. On success, out->data points into
+ * bytes, and the caller must free out->acl with acl_free. */
 bool record_decode(const void *bytes, size_t len, struct record *out);
 
 #endif
