@@ -54,10 +54,11 @@ char *lock_queue_path(const struct core *core, const struct inode *inode)
                     : lock_name_queue(inode->path);
 }
 
-/* ---- acquire ----------------------------------------------------------------------------------------------------------- */
+/* ---- acquire --------------------------------------------------------------------------------- */
 
-/* No other lock has it, here or on another mount. The id is in its middle: lock_name_guid changes the first byte, and
- * lock_name_next_guid counts in the last four. */
+/* Gives the lock a GUID that no other lock has, on this or any other mount. The lock's id is mixed
+ * into the middle bytes, because lock_name_guid changes the first byte and lock_name_next_guid uses
+ * the last four as a counter. */
 static void make_guid(const struct lock_table *t, struct lock *l)
 {
     uint8_t unique[LOCK_SECRET_BYTES];
@@ -68,7 +69,7 @@ static void make_guid(const struct lock_table *t, struct lock *l)
     lock_name_guid(unique, l->sm.guid);
 }
 
-/* NULL without memory. */
+/* Creates a lock and adds it to the mount's lock table. Returns NULL if memory runs out. */
 static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
 {
     struct lock *l = try_calloc(1, sizeof(*l));
@@ -94,14 +95,15 @@ static struct lock *lock_new(struct core *core, const struct lock_spec *spec)
     return l;
 }
 
-/* The process has been told EINTR, or is dead. */
+/* Abandons a lock request because the waiting process has received EINTR or has died. */
 static void on_given_up(struct request *r)
 {
     lock_take_plain(list_entry(r, struct lock, requester), LOCK_ON_LEAVE);
 }
 
-/* A lock stays with the name when its file is renamed. A holder that rotates the file and locks the new one would wait for itself,
- * so it gives the first lock up. */
+/* Releases a lock that the same process holds in l's queue through a file that has since been
+ * renamed. A lock stays with the old name after a rename, so a process that rotates a file and then
+ * locks the new file would otherwise wait for itself. */
 static void leave_renamed(const struct lock *l)
 {
     list_for_each (i, &l->core->locks->all) {
@@ -115,8 +117,9 @@ static void leave_renamed(const struct lock *l)
     }
 }
 
-/* Makes a new lock. If it is to take the place of a shared one that is held: flock(2) gives that up first, so two who do this do
- * not wait for each other; fcntl(2) keeps it until then. */
+/* Creates a new lock and enters it in the queue. held is the owner's shared lock that is being
+ * upgraded, or NULL. With flock(2), the shared lock is released first, so that two upgrading
+ * processes do not wait for each other. With fcntl(2), it is kept until the new lock is granted. */
 static void contend(struct request *r, const struct lock_spec *spec, struct lock *held)
 {
     struct lock *l = lock_new(r->core, spec);
@@ -133,7 +136,9 @@ static void contend(struct request *r, const struct lock_spec *spec, struct lock
         l->sm.holds_shared = true;
         memcpy(l->sm.guid, held->sm.guid, sizeof(l->sm.guid));
     }
-    request_keep_at(r, &l->requester, REQUEST_READS); /* it is given back */
+    /* REQUEST_READS lets the request be interrupted, which is safe because the lock is then
+     * released. */
+    request_keep_at(r, &l->requester, REQUEST_READS);
     l->requester.on_given_up = on_given_up;
     lock_take_plain(l, LOCK_ON_ASKED);
 }
@@ -146,14 +151,14 @@ void lock_acquire(struct request *r, const struct lock_spec *spec)
     } else if (!held || held->sm.mode != LOCK_EXCLUSIVE) {
         contend(r, spec, held);
     } else if (held->sm.pending != LOCK_PENDING_NOTHING) {
-        reply_err(r, EAGAIN); /* another thread is just making it a shared one, or unlocking it */
+        reply_err(r, EAGAIN); /* another thread is downgrading or releasing the lock */
     } else {
         request_keep_at(r, &held->requester, REQUEST_STANDS);
         lock_take_plain(held, LOCK_ON_LESS);
     }
 }
 
-/* ---- release ----------------------------------------------------------------------------------------------------------- */
+/* ---- release --------------------------------------------------------------------------------- */
 
 void lock_release(struct request *r, const struct lock_spec *spec)
 {
@@ -163,7 +168,9 @@ void lock_release(struct request *r, const struct lock_spec *spec)
         return;
     }
     request_keep_at(r, &l->requester, REQUEST_STANDS);
-    lock_take_plain(l, LOCK_ON_UNLOCK); /* its action is LOCK_ACTION_COMMIT, of this handle */
+    /* The unlock event results in LOCK_ACTION_COMMIT, which commit_before then performs for this
+     * handle. */
+    lock_take_plain(l, LOCK_ON_UNLOCK);
     commit_before(spec->handle, NULL, lock_on_committed, l);
 }
 

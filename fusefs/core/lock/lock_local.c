@@ -13,7 +13,8 @@ static bool shares_queue(const struct lock *a, const struct lock *b)
     return a != b && strcmp(a->queue, b->queue) == 0;
 }
 
-/* Returns the lock's first or last entry, or NULL. They were created in the order of their forms. */
+/* Returns the name of the lock's first or last queue entry, or NULL if it has none. The entries
+ * were created in the order of enum lock_form. */
 static const char *outer_entry(const struct lock *l, bool is_last)
 {
     const char *found = NULL;
@@ -62,14 +63,17 @@ void lock_local_hand_over(const struct lock *l)
     const char *last = outer_entry(l, true);
     struct lock *next = NULL;
     if (l->sm.fence == 0 || !last) {
-        return; /* it was never held */
+        return; /* the lock was never held */
     }
     list_for_each (i, &l->core->locks->all) {
         struct lock *other = list_entry(i, struct lock, link);
         if (other->owner == l->owner && shares_queue(other, l)) {
-            return; /* a lock is granted despite the earlier entries of its owner */
+            /* A lock can be granted despite earlier entries of the same owner, so l may not be
+             * first in the queue. */
+            return;
         }
-        /* Its read of the entry has proved that both are in the same incarnation of the queue. */
+        /* The waiter has successfully read l's last entry, which proves that both locks are in the
+         * same incarnation of the queue znode. */
         bool waits = other->sm.phase == LOCK_WAITING && other->sm.calls == 0 &&
                      other->sm.predecessor && strcmp(other->sm.predecessor, last) == 0;
         next = waits && precedes(l, other) ? other : next;

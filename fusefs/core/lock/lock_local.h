@@ -3,21 +3,27 @@
 #define FUSEFS_CORE_LOCK_LOCK_LOCAL_H
 
 /*
- * What this mount's locks show of a queue without a listing; private to this folder. A waiter lists the queue when it joins and
- * when it wakes, so n waiters transfer n * n names. Neither is needed after an exclusive local lock with the preceding sequence
- * number: no entry can come between the two, and none is before a holder.
+ * Uses this mount's own locks to avoid listing a lock queue in ZooKeeper. This header is private to
+ * the lock directory.
+ *
+ * A waiter normally lists the queue when it joins and again when it wakes up, so n waiters transfer
+ * n * n names. Neither listing is needed if an exclusive lock of this mount has the preceding
+ * sequence number. No entry can come between the two locks, and no entry precedes a lock that is
+ * held.
  */
 #include <stdbool.h>
 
 struct lock;
 
-/* Whether another local lock holds or waits in the lock's queue. */
+/* Returns true if another lock of this mount is held or waiting in the same queue as l. */
 bool lock_local_has_rival(const struct lock *l);
 
-/* Returns the exclusive local lock whose entries immediately precede those of l, or NULL. */
+/* Returns this mount's exclusive lock whose queue entries immediately precede the entries of l, or
+ * NULL. */
 const struct lock *lock_local_predecessor(const struct lock *l);
 
-/* Call this when l deletes its entries. If it has held the lock alone, marks the local waiter that is first after that. */
+/* Call this when l deletes its queue entries. If l was held exclusively and a waiter of this mount
+ * directly follows it, marks that waiter as first in the queue. */
 void lock_local_hand_over(const struct lock *l);
 
 #endif

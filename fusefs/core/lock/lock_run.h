@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_LOCK_LOCK_RUN_H
 #define FUSEFS_CORE_LOCK_LOCK_RUN_H
 
-/* How the steps of a lock are taken and carried out; private to this folder. */
+/* Drives the state machine of a cluster-wide lock (lock_sm.h), and executes the resulting actions.
+ * This header is private to the lock directory. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -12,35 +13,39 @@ struct core;
 struct inode;
 struct lock;
 
-/* Takes the lock's step for the event, and carries it out. That may free the lock, and no other. */
+/* Feeds the event to the lock's state machine, and executes the resulting actions. This may free
+ * the lock, but never frees another lock. */
 void lock_take(struct lock *l, const struct lock_event *ev);
 
-/* Takes the step for an event that has nothing but its type. */
+/* Calls lock_take with an event that has only a type. */
 void lock_take_plain(struct lock *l, enum lock_event_type type);
 
-/* Gives a reference back, which may free the lock. */
+/* Drops a reference to the lock, and frees the lock if that was the last reference. */
 void lock_unref(struct lock *l);
 
-/* Tells whoever has the lock so, as soon as the kernel knows all that happened before. */
+/* Replies to the process that has acquired the lock, as soon as all earlier changes have been
+ * invalidated in the kernel's caches. */
 void lock_notify_owner(struct lock *l);
 
-/* Returns the lock that this owner holds of the file, and has been told of; NULL: none. */
+/* Returns the lock on the inode that has been granted to this owner, or NULL if there is none. */
 struct lock *lock_find_granted(const struct core *core, const struct inode *inode, uint64_t owner,
                                bool is_flock);
 
-/* Returns the path of the znode whose children are the entries of the file's locks. The caller frees it. */
+/* Returns the path of the inode's lock queue, which is the znode whose children represent the
+ * holders and waiters. The caller frees the path. */
 char *lock_queue_path(const struct core *core, const struct inode *inode);
 
-/* ---- lock_send.c ------------------------------------------------------------------------------------------------------- */
+/* ---- lock_send.c ----------------------------------------------------------------------------- */
 
-/* Asks the ensemble, and takes the step of the answer, which gives a reference on the lock back. name: of the entry that a WATCH
- * or a CHECK looks at. */
+/* Sends the lock's request to the ensemble. When the reply arrives, feeds it to the state machine
+ * and drops the reference to the lock that the caller has handed over. name is the queue entry that
+ * a WATCH or CHECK request reads. */
 void lock_send(struct lock *l, enum lock_action request, const char *name);
 
-/* Takes the step of the answer to LOCK_ACTION_COMMIT. */
+/* Feeds the result of LOCK_ACTION_COMMIT to the lock's state machine. */
 void lock_on_committed(void *lock, int rc);
 
-/* Deletes an entry of a create that was sent twice. */
+/* Deletes a duplicate queue entry that was left by a create that was sent twice. */
 void lock_send_delete_extra(struct lock *l, const char *name);
 
 #endif

@@ -33,7 +33,9 @@ static void visit_free(struct visit *v)
     free(v);
 }
 
-/* kazoo creates its queues with empty data, and fails if one disappears between two uses of a lock. */
+/* Deletes a queue that has no children and null data, which is how a mount creates it. kazoo
+ * creates its queues with zero-length data. They must stay, because kazoo fails if a queue
+ * disappears between two uses of a lock. */
 static void on_queue_read(void *arg, const struct zkc_result *result)
 {
     struct visit *v = arg;
@@ -48,7 +50,8 @@ void queue_reaper_delete(struct core *core, const char *queue)
     zk_request_get(core, queue, 0, on_queue_read, visit_new(core, queue));
 }
 
-/* Each search begins at another name, so that queues in use do not always fill it. */
+/* Tries to delete up to SEARCH_QUEUES_MAX lock queues from a directory listing. Each search starts
+ * at a different name, so that queues that are in use cannot exhaust the limit every time. */
 static void on_listed(void *arg, const struct zkc_result *result)
 {
     struct visit *v = arg;

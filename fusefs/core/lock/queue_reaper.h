@@ -3,9 +3,10 @@
 #define FUSEFS_CORE_LOCK_QUEUE_REAPER_H
 
 /*
- * Deletes the empty queues of files' locks. The last lock in a queue deletes it. If that lock's host has crashed, the server does,
- * because the queue is a container. ZooKeeper 3.4 has no containers, so there the end of a lock also deletes the other empty queues
- * in its directory, at most once a minute.
+ * Deletes the empty queue znodes that file locks leave behind. Normally the last lock in a queue
+ * deletes the queue. If that lock's host has crashed, the server deletes the queue, because it is a
+ * container znode. ZooKeeper 3.4 has no containers, so with that version a lock that ends also
+ * deletes the other empty queues in its directory, at most once a minute.
  */
 #include <stdint.h>
 
@@ -13,17 +14,19 @@ struct core;
 
 enum { QUEUE_REAPER_DIRS = 64 };
 
-/* The directories that were searched last, by the hash of their paths. Starts as all 0. */
+/* Remembers which directories were recently searched for empty lock queues, indexed by the hash of
+ * their paths. Initialise it with zeros. */
 struct queue_reaper {
     struct queue_reaper_dir {
         uint64_t hash;
-        int64_t next_ms; /* monotonic */
+        int64_t next_ms; /* monotonic time at which the directory may be searched again */
     } dirs[QUEUE_REAPER_DIRS];
 };
 
-/* Deletes the queue at this path if it is empty, and a mount has made it. */
+/* Deletes the lock queue at this path if it is empty and was created by a zkfs mount. */
 void queue_reaper_delete(struct core *core, const char *queue);
-/* Does that for the queues beside it, if the server does not. */
+/* Deletes the empty lock queues in the directory that contains queue. Does nothing unless the mount
+ * has connected to ZooKeeper 3.4, which does not delete them itself. */
 void queue_reaper_search(struct core *core, const char *queue);
 
 #endif
