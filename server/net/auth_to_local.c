@@ -10,16 +10,17 @@
 #include "common/buf.h"
 #include "common/xalloc.h"
 
-/* A name that grows beyond this is none; and an expression may try that often, which takes some milliseconds. */
+/* NAME_BYTES limits the result of a substitution; a longer name is rejected. TRIES_MAX is PCRE2's
+ * match limit, which takes a few milliseconds to reach. */
 enum { NAME_BYTES = 4096, TRIES_MAX = 1000000 };
 
 struct rule {
-    bool is_default;   /* the rest has no meaning */
-    int parts;         /* of the principals that it is for */
-    char *format;      /* owned, as the next three */
-    pcre2_code *match; /* NULL: any text */
-    pcre2_code *from;  /* NULL: nothing is replaced */
-    char *to;          /* as PCRE2 writes it */
+    bool is_default;   /* this is the rule DEFAULT, and the other fields are unused */
+    int parts;         /* the rule applies to principals with this many components */
+    char *format;      /* owned, as are match, from and to */
+    pcre2_code *match; /* the pattern that must match; NULL accepts any string */
+    pcre2_code *from;  /* the pattern to replace; NULL if the rule has no substitution */
+    char *to;          /* the replacement, in PCRE2's syntax */
     bool is_repeated;
     bool is_lower;
 };
@@ -29,15 +30,15 @@ struct auth_to_local {
     size_t count;
 };
 
-/* ---- reading --------------------------------------------------------------------------------- */
+/* ---- parsing --------------------------------------------------------------------------------- */
 
 struct parser {
     const char *at;
-    size_t number; /* of the rule */
+    size_t number; /* the number of the current rule, for error messages */
     char **error;
 };
 
-/* Returns false. */
+/* Sets the parser's error message. Always returns false. */
 static bool fail(struct parser *p, const char *what, const char *detail)
 {
     *p->error = xasprintf("rule %zu: %s%s%s", p->number, what, *detail ? ": " : "", detail);
@@ -57,7 +58,8 @@ static bool take(struct parser *p, const char *text)
     return is_there;
 }
 
-/* What stands in front of end, without it. NULL: end is not there. */
+/* Consumes the input up to and including the character `end`, and returns a copy of the text before
+ * that character. Returns NULL if the character does not occur. */
 static char *take_until(struct parser *p, char end)
 {
     const char *found = strchr(p->at, end);
@@ -71,7 +73,8 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* At most two digits, or more than any limit here. */
+/* Consumes a decimal number and returns it. Digits are ignored once the value reaches 100, which
+ * prevents overflow and is still above every valid value. */
 static int take_number(const char **at)
 {
     int value = 0;
@@ -110,7 +113,8 @@ static bool compile(struct parser *p, const char *pattern, pcre2_code **out)
     return false;
 }
 
-/* Of a group: as many digits as there is a group for, but one at least. */
+/* Consumes the number of a capture group and returns it. It always takes one digit, and takes more
+ * digits as long as the number does not exceed group_max. */
 static int take_group(const char **at, int group_max)
 {
     int group = *(*at)++ - '0';
@@ -120,7 +124,9 @@ static int take_group(const char **at, int group_max)
     return group;
 }
 
-/* Appends what stands at *at, $1 or \$ or any character, in PCRE2's words. False: it is half of one. */
+/* Translates the next element of a replacement string to PCRE2's syntax, and appends it to out. An
+ * element is a group reference such as $1, an escaped character such as \$, or a plain character.
+ * Returns false if the element is incomplete or refers to a group that does not exist. */
 static bool translate_next(const char **at, int group_max, struct buf *out)
 {
     if (**at == '$') {
@@ -152,7 +158,8 @@ static bool translate_replacement(struct parser *p, const char *text, struct rul
            fail(p, "the replacement has a $ without the number of a group, or ends in \\", text);
 }
 
-/* s/FROM/TO/g, of which the s is taken. */
+/* Parses a substitution of the form s/FROM/TO/ with an optional g. The caller has already consumed
+ * the "s". */
 static bool take_substitution(struct parser *p, struct rule *r)
 {
     char *from = take(p, "/") ? take_until(p, '/') : NULL;
@@ -233,7 +240,8 @@ void auth_to_local_free(struct auth_to_local *l)
 
 /* ---- applying -------------------------------------------------------------------------------- */
 
-/* The format with the parts in it. */
+/* Returns the rule's format string with $0, $1 and $2 replaced by the principal's realm and
+ * components. The caller frees the result. */
 static char *fill_in(const struct rule *r, const struct principal_parts *p)
 {
     const char *const parts[] = { p->realm, p->primary, p->host };
@@ -248,7 +256,8 @@ static char *fill_in(const struct rule *r, const struct principal_parts *p)
     return buf_take_str(&out);
 }
 
-/* A principal may have been made to cost an expression much time. */
+/* Returns a match context that limits backtracking, because a principal could be crafted to make a
+ * regular expression very slow. */
 static pcre2_match_context *new_limits(void)
 {
     pcre2_match_context *limits = pcre2_match_context_create(NULL);
@@ -258,7 +267,8 @@ static pcre2_match_context *new_limits(void)
     return limits;
 }
 
-/* Below 0 is PCRE2's: no match, or why that cannot be told. */
+/* Matches the pattern against the whole text. A negative result is a PCRE2 error code, which means
+ * that the text does not match or that matching failed. */
 static int match_all(const pcre2_code *code, const char *text)
 {
     pcre2_match_context *limits = new_limits();
@@ -273,7 +283,8 @@ static int match_all(const pcre2_code *code, const char *text)
     return rc;
 }
 
-/* NULL: it cannot be done. */
+/* Applies the rule's substitution to text. Returns the result, which the caller frees, or NULL on
+ * failure. */
 static char *substitute(const struct rule *r, const char *text)
 {
     char name[NAME_BYTES];
@@ -298,7 +309,8 @@ static void make_lower(char *name)
     }
 }
 
-/* False: the rule does not fit. *name: NULL if it fits and makes none. */
+/* Applies one rule to the principal, and returns false if the rule does not match. Otherwise *name
+ * is the short name, or NULL if the rule could not be evaluated. */
 static bool apply_rule(const struct rule *r, const struct principal_parts *p,
                        const char *default_realm, char **name)
 {

@@ -3,37 +3,40 @@
 #define SERVER_NET_AUTH_TO_LOCAL_H
 
 /*
- * The rules of security.auth_to_local, which make a short name of a Kerberos principal, as Hadoop has them:
+ * Parses and applies the rules of security.auth_to_local, which map a Kerberos principal to a short
+ * name. The syntax is Hadoop's:
  *
- *      RULE:[2:$1.$2@$0](hdfs\..*@EXAMPLE\.COM)s/\..*$//L   DEFAULT
- *            |   |              |                 |       |     `- the first part, if the realm is the default one
- *            |   |              |                 |       `- in small letters
- *            |   |              |                 `- what is replaced in that text; with g behind it, everywhere
- *            |   |              `- an expression that must match all of that text
- *            |   `- a text: $0 is the realm, $1 and $2 are the parts
- *            `- only for principals of so many parts
+ *      RULE:[2:$1.$2@$0](hdfs\..*@EXAMPLE\.COM)s/\..*$//L
+ *            |   |              |                 |     `- convert the result to lower case
+ *            |   |              |                 `- a substitution; append g to replace all
+ *            |   |              `- a regular expression that must match the whole string
+ *            |   `- builds a string: $0 is the realm, $1 and $2 are the components
+ *            `- the rule applies only to principals with this many components
  *
- * The first rule that fits counts. Expressions are Perl's, which Java's are nearly the same as. Pure; once read, any
- * thread.
+ * The rule DEFAULT yields the first component if the principal is in the default realm. The first
+ * rule that matches is used. Regular expressions have Perl's syntax, which is nearly the same as
+ * Java's. This module performs no I/O, and any thread may use the rules once they are parsed.
  */
 #include <stdbool.h>
 
 struct auth_to_local;
 
-/* NULL: *error says which rule is wrong, and why; the caller frees it. */
+/* Parses a list of rules. On a syntax error, returns NULL and sets *error to a message that names
+ * the rule and the problem. The caller frees the message. */
 struct auth_to_local *auth_to_local_parse(const char *text, char **error);
-/* NULL is fine. */
+/* Frees the rules. Accepts NULL. */
 void auth_to_local_free(struct auth_to_local *l);
 
-/* PRIMARY[/HOST]@REALM, in parts. */
+/* The components of a Kerberos principal of the form PRIMARY[/HOST]@REALM. */
 struct principal_parts {
     const char *realm;
     const char *primary;
-    const char *host; /* NULL: none */
+    const char *host; /* NULL if the principal has no host component */
 };
 
-/* The short name, which the caller frees. NULL: no rule fits, or one makes a name with a slash or an at sign, as only a
- * principal has them. */
+/* Returns the principal's short name, which the caller frees. Returns NULL if no rule matches, if
+ * the matching rule cannot be evaluated, or if its result is empty or contains "/" or "@". Those
+ * two characters are reserved for full principals. */
 char *auth_to_local_apply(const struct auth_to_local *l, const struct principal_parts *p,
                           const char *default_realm);
 

@@ -4,7 +4,8 @@
 #include <ctype.h>
 #include <strings.h>
 
-/* The RFC has thirteen names, and lets others be added. */
+/* RFC 2831 defines about a dozen directive names and allows extensions, so NAMES_MAX leaves room
+ * for more. */
 enum { RESPONSE_BYTES_MAX = 4096, NAMES_MAX = 32 };
 
 struct name {
@@ -28,7 +29,8 @@ static const char *skip_name(const char *at, const char *end)
     return at;
 }
 
-/* NULL: quotes that do not end. */
+/* Returns the position after a quoted or unquoted value, or NULL if the closing quote is
+ * missing. */
 static const char *skip_value(const char *at, const char *end)
 {
     if (at == end || *at != '"') {

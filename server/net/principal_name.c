@@ -7,14 +7,15 @@
 #include "common/xalloc.h"
 #include "server/net/auth_to_local.h"
 
-/* The realm behind the name, or default_realm; NULL: it has several at signs, which Kerberos escapes. */
+/* Returns the principal's realm, or default_realm if it names none. Returns NULL if the principal
+ * contains more than one "@", which happens when a component has an escaped "@". */
 static const char *realm_of(const char *principal, const char *default_realm)
 {
     const char *at = strchr(principal, '@');
     return !at ? default_realm : strchr(at + 1, '@') ? NULL : at + 1;
 }
 
-/* NULL: it has none. */
+/* Returns the principal's short name, which the caller frees, or NULL if it has none. */
 static char *short_name(const struct principal_parts *p, const char *default_realm,
                         const struct auth_to_local *rules)
 {

@@ -2,7 +2,9 @@
 #ifndef SERVER_NET_PRINCIPAL_NAME_H
 #define SERVER_NET_PRINCIPAL_NAME_H
 
-/* What ACLs call a client that Kerberos knows: its principal, PRIMARY[/HOST]@REALM, or less of it. Pure. */
+/* Derives the name that ACLs use for a client that has authenticated with Kerberos. The name is the
+ * client's principal, PRIMARY[/HOST]@REALM, or a shortened form of it. This module performs no
+ * I/O. */
 #include <stdbool.h>
 
 #include "common/buf.h"
@@ -10,14 +12,19 @@
 struct auth_to_local;
 
 struct principal_rules {
-    const struct auth_to_local *short_names; /* borrowed; NULL: DEFAULT alone */
-    bool without_host;  /* kerberos.removeHostFromPrincipal */
-    bool without_realm; /* kerberos.removeRealmFromPrincipal */
+    const struct auth_to_local *short_names; /* borrowed; if NULL, only the DEFAULT rule applies */
+    bool without_host;                       /* the setting kerberos.removeHostFromPrincipal */
+    bool without_realm;                      /* the setting kerberos.removeRealmFromPrincipal */
 };
 
-/* Appends the name: the short one, with the host and the realm that are to stay. principal: without a realm it is of
- * default_realm. What has more parts, or no short name, as without rules all of other realms, keeps all of them: a stranger
- * must not have the name of one of ours. */
+/*
+ * Appends the principal's name for ACLs to out: its short name, followed by its host and realm
+ * unless the rules remove them. A principal without a realm belongs to default_realm.
+ *
+ * A principal that has more than two components, or no short name, is appended in full. Without
+ * auth_to_local rules, that includes every principal of another realm, so that a foreign user
+ * cannot get the name of a local user.
+ */
 void principal_name_put(const char *principal, const char *default_realm,
                         struct principal_rules rules, struct buf *out);
 

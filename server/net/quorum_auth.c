@@ -8,12 +8,13 @@
 #include "common/log.h"
 #include "common/proto/wire.h"
 
-/* Of a packet: the magic, the status, and the token with its length. */
+/* A packet consists of this magic number, a status, and a token that is prefixed with its
+ * length. */
 static const uint8_t magic[] = { 0x5f, 0x24, 0x35, 0x01, 0x35, 0x01, 0xed, 0xcc };
 enum { STATUS_ERROR = -1, STATUS_GOES_ON = 0, STATUS_SUCCESS = 1 };
 enum { HEAD_BYTES = 16, TOKEN_BYTES_MAX = 65536 };
 
-/* ---- ends ------------------------------------------------------------------------------------ */
+/* ---- ending the exchange --------------------------------------------------------------------- */
 
 void quorum_auth_end(struct quorum_auth *l)
 {
@@ -37,7 +38,8 @@ static void refuse(struct quorum_auth *l, const char *error)
     l->error = error;
 }
 
-/* Somebody who has dialled us has not proved himself. */
+/* Handles a connecting peer that has not authenticated. The peer is refused if authentication is
+ * required, and accepted otherwise. */
 static void tolerate_or_refuse(struct quorum_auth *l, const char *error)
 {
     if (l->all->is_required) {
@@ -66,7 +68,7 @@ static void on_timeout(void *arg)
     l->fn(l->arg);
 }
 
-/* ---- outcomes -------------------------------------------------------------------------------- */
+/* ---- results from the SASL thread ------------------------------------------------------------ */
 
 static void put_packet(struct buf *out, int32_t status, struct slice token)
 {
@@ -82,7 +84,9 @@ static struct slice answer_of(const struct sasl_talk *talk)
                : SLICE_NULL;
 }
 
-/* SERVICE/HOST@REALM, where one of the members is at HOST, as text: whoever else is known to Kerberos is no server. */
+/* Returns true if the HOST in a principal SERVICE/HOST@REALM is the host of an ensemble member. The
+ * names are compared as strings, without DNS. Other principals that Kerberos knows must not be
+ * accepted as servers. */
 static bool is_host_of_member(const struct quorum_config *config, const char *principal)
 {
     const char *host = strchr(principal, '/');
@@ -121,7 +125,8 @@ static void take_accepted(struct quorum_auth *l)
     }
 }
 
-/* The last word is the other side's. */
+/* Handles the result of a step in this server's login to a peer. After sending a token, this server
+ * always waits for the peer's reply, because the accepting side sends the last packet. */
 static void take_connected(struct quorum_auth *l)
 {
     const struct sasl_talk *talk = l->talk;
@@ -171,7 +176,7 @@ static void take_packet(struct quorum_auth *l, int32_t status, struct slice toke
     }
 }
 
-/* Whether the bytes begin as a packet does, as far as they go. */
+/* Returns true if the bytes received so far match the start of the magic number. */
 static bool may_be_packet(const struct buf *in)
 {
     size_t len = buf_readable(in) < sizeof(magic) ? buf_readable(in) : sizeof(magic);
@@ -222,7 +227,7 @@ void quorum_auth_take(struct quorum_auth *l, struct buf *in)
     buf_consume(in, HEAD_BYTES + size);
 }
 
-/* ---- begins ---------------------------------------------------------------------------------- */
+/* ---- starting the exchange ------------------------------------------------------------------- */
 
 static void init(struct quorum_auth *l, const struct quorum_auth_config *all, bool is_ours,
                  struct buf *out, void (*fn)(void *arg), void *arg)

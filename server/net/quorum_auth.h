@@ -3,15 +3,19 @@
 #define SERVER_NET_QUORUM_AUTH_H
 
 /*
- * Quorum authentication: a SASL exchange between two servers at the start of an election or quorum connection.
+ * Quorum authentication is a SASL exchange between two servers at the start of an election or
+ * quorum connection:
  *
- *      connecting server   magic, status 0, token  -->
- *                                                  <--  magic, status 0, token      accepting server
- *                          ...
- *                                                  <--  magic, status 1 (success) and last token; or status -1
+ *      connecting server                       accepting server
+ *      magic, status 0, token  -->
+ *                                         <--  magic, status 0, token
+ *      ...
+ *                                         <--  magic, status 1 (success), last token
+ *                                              or magic, status -1 (failure)
  *
- * If the first bytes lack the magic, the peer does not authenticate, and zoo.cfg decides whether it is accepted. No I/O:
- * the connection feeds it input and sends its output. Event loop thread only.
+ * If the first bytes are not the magic number, the peer is not authenticating, and zoo.cfg decides
+ * whether it is accepted. This module performs no I/O: the connection feeds it input and sends its
+ * output. Use it only on the event loop's thread.
  */
 #include <stdbool.h>
 
@@ -27,36 +31,43 @@ struct ticket_renewer;
 
 /* The settings from zoo.cfg, shared by all connections. */
 struct quorum_auth_config {
-    struct loop *loop; /* borrowed, as all of these */
+    struct loop *loop; /* borrowed, as are the other pointers in this struct */
     struct sasl_thread *accepting;
-    struct sasl_thread *connecting;      /* one of its own: it waits for the KDC */
-    const struct sasl_identity *server;  /* the accepted credentials */
-    const struct sasl_identity *learner; /* this server's credentials; NULL: it does not log in */
-    bool is_required;                    /* reject peers that do not authenticate */
-    struct quiet *told;                  /* rate limit for logging peers' failures */
-    struct quiet *told_ours;             /* the same for failed outgoing logins */
-    struct ticket_renewer *renewer; /* owned by the server; NULL: the learner has no Kerberos */
+    /* A separate thread for outgoing logins, because they may block on the KDC. */
+    struct sasl_thread *connecting;
+    const struct sasl_identity *server; /* the credentials that this server accepts from peers */
+    /* This server's own credentials, or NULL if it does not log in to its peers. */
+    const struct sasl_identity *learner;
+    bool is_required;        /* reject peers that do not authenticate */
+    struct quiet *told;      /* rate limit for log messages about failed incoming logins */
+    struct quiet *told_ours; /* rate limit for log messages about failed outgoing logins */
+    /* Owned by the server. NULL unless this server logs in to its peers with Kerberos. */
+    struct ticket_renewer *renewer;
 };
 
 enum quorum_auth_state { QUORUM_AUTH_DONE, QUORUM_AUTH_IN_PROGRESS, QUORUM_AUTH_REFUSED };
 
-/* A zeroed struct is in the state DONE. */
+/* The state of the authentication on one connection. A zeroed struct is in the state
+ * QUORUM_AUTH_DONE. */
 struct quorum_auth {
     enum quorum_auth_state state;
     const struct quorum_auth_config *all;
-    const struct quorum_config *const *config; /* in force: its hosts may log in by Kerberos */
-    bool is_ours;                              /* this server connected */
-    const char *peer;                          /* borrowed; its address, for log messages */
+    /* The active membership. With Kerberos, only principals of the members' hosts may log in. */
+    const struct quorum_config *const *config;
+    bool is_ours;     /* this server opened the connection */
+    const char *peer; /* borrowed; the peer's address, for log messages */
     struct sasl_talk *talk;
     struct loop_timer timer;
-    struct buf *out;   /* borrowed; of the connection */
-    const char *error; /* static text, once REFUSED */
+    struct buf *out;   /* borrowed; the connection's output buffer */
+    const char *error; /* a static message; set when the state is QUORUM_AUTH_REFUSED */
     void (*fn)(void *arg);
     void *arg;
 };
 
-/* The state is DONE at once if all is NULL or no login is configured. Otherwise the event loop calls fn, never from
- * within these functions, when the state changes or out has more data. config is borrowed. */
+/* These two functions begin authentication on an incoming and an outgoing connection. The state is
+ * QUORUM_AUTH_DONE at once if `all` is NULL, or if an outgoing connection has no credentials.
+ * Otherwise the event loop calls fn when the state changes or out has more data; these functions
+ * never call fn directly. config is borrowed. */
 void quorum_auth_accept(struct quorum_auth *l, const char *peer,
                         const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,
@@ -64,11 +75,11 @@ void quorum_auth_accept(struct quorum_auth *l, const char *peer,
 void quorum_auth_connect(struct quorum_auth *l, const char *peer,
                          const struct quorum_auth_config *all, const char *host, struct buf *out,
                          void (*fn)(void *arg), void *arg);
-/* Consumes the bytes of the exchange from the input. */
+/* Consumes the next authentication packet from the connection's input, if it is complete. */
 void quorum_auth_take(struct quorum_auth *l, struct buf *in);
-/* Nothing more will come in. */
+/* Reports that the peer has closed the connection, so that no more input will arrive. */
 void quorum_auth_take_end(struct quorum_auth *l);
-/* In any state. */
+/* Cancels the timeout and frees the SASL exchange. It may be called in any state. */
 void quorum_auth_end(struct quorum_auth *l);
 
 #endif

@@ -18,15 +18,15 @@ struct revocation_thread {
 struct revocation {
     struct loop *loop;
     bool by_ocsp;
-    struct revocation_cache authorities; /* shared by the threads */
+    struct revocation_cache authorities; /* the CRL cache, shared by the worker threads */
     struct revocation_thread threads[THREADS];
-    unsigned next; /* thread, by OCSP */
+    unsigned next; /* the thread that got the latest OCSP check; the threads take turns */
     struct thread_queue answered;
     struct loop_io answered_io;
     atomic_bool is_stopping;
 };
 
-/* ---- in a thread ----------------------------------------------------------------------------- */
+/* ---- worker threads -------------------------------------------------------------------------- */
 
 static bool is_wanted(const struct revocation *r, const struct revocation_check *c)
 {
@@ -53,7 +53,7 @@ static void handle(void *arg, struct queue_item *chain)
     }
 }
 
-/* ---- in the loop ----------------------------------------------------------------------------- */
+/* ---- event loop thread ----------------------------------------------------------------------- */
 
 static void free_check(struct revocation_check *c)
 {
@@ -83,7 +83,7 @@ static void on_answered(void *arg, uint32_t events)
     take_answers(arg, true);
 }
 
-/* Those before number. */
+/* Stops the first `number` worker threads, and frees the cache that they share. */
 static void stop_threads(struct revocation *r, int number)
 {
     while (number-- > 0) {
@@ -150,8 +150,9 @@ void revocation_stop(struct revocation *r)
     free(r);
 }
 
-/* One thread fetches a CA's CRLs, so that it does not delay the certificates of other CAs. Responders are asked so often that
- * all threads do it. */
+/* Chooses the thread that checks a certificate. With CRLs, the issuer determines the thread, so
+ * that a slow CA blocks only one thread. OCSP responders are queried so often that those checks are
+ * spread over all threads. */
 static struct revocation_thread *thread_for(struct revocation *r, X509 *certificate)
 {
     r->next = (r->next + 1) % THREADS;
@@ -166,7 +167,8 @@ struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * c
     xalloc_check(c->chain != NULL);
     c->fn = fn;
     c->arg = arg;
-    /* It stands until all certificates are vouched for, also if the server ends before. */
+    /* The check fails closed: this refusal is cleared only when every certificate has been found
+     * valid, so it also applies if the server stops first. */
     snprintf(c->refusal, sizeof(c->refusal), "TLS: certificate refused, nobody was asked about it");
     atomic_init(&c->is_abandoned, false);
     worker_push(&thread_for(r, sk_X509_value(chain, 0))->worker, &c->item);

@@ -3,12 +3,14 @@
 #define SERVER_NET_REVOCATION_H
 
 /*
- * Whether the certificates of a connection were revoked, without stopping the loop: authorities are asked by HTTP, which
- * may take seconds, so it is done in threads of its own, several, since one authority may hold one up.
+ * Checks whether the certificates of a TLS connection have been revoked, without blocking the event
+ * loop. CRLs and OCSP responses are fetched by HTTP, which can take seconds, so the checks run in
+ * worker threads. There are several threads, so that one slow CA does not delay every check.
  *
- *      loop: revocation_ask --> [queue] --> threads: lists, responders --> [queue] --> loop: fn
+ *      loop: revocation_ask --> [queue] --> threads: CRLs, OCSP --> [queue] --> loop: fn
  *
- * What no authority vouches for counts as revoked. Loop thread only.
+ * A certificate whose status cannot be determined counts as revoked. Call these functions only on
+ * the event loop's thread.
  */
 #include <openssl/x509.h>
 #include <stdatomic.h>
@@ -21,29 +23,35 @@
 
 struct revocation;
 
-/* One question, which belongs to who has asked. */
+/* The revocation check of one certificate chain. It belongs to the caller of revocation_ask. */
 struct revocation_check {
-    struct queue_item item;   /* first */
-    STACK_OF(X509) *chain;    /* owned */
-    void (*fn)(void *arg);    /* called once it is answered */
+    struct queue_item item; /* must be the first member */
+    STACK_OF(X509) * chain; /* owned */
+    void (*fn)(void *arg);  /* called when the check is complete */
     void *arg;
-    atomic_bool is_abandoned; /* nobody waits for the answer */
-    bool is_answered;         /* the loop's */
-    /* The answer, as an error of TLS; "": no certificate was revoked. */
+    atomic_bool is_abandoned; /* the caller no longer waits for the result */
+    bool is_answered;         /* the check is complete; used only by the event loop's thread */
+    /* The result of the check: a TLS error message, or "" if no certificate has been revoked. */
     char refusal[CERTIFICATE_REFUSAL_BYTES];
-    struct buf early;         /* what who has asked keeps until then */
+    /* Data that the connection has already received, which the caller keeps here until the check is
+     * complete. */
+    struct buf early;
 };
 
-/* By OCSP: responders go first, and lists tell what they do not. 0 or -errno. */
+/* Starts the threads that check for revocation. If by_ocsp is true, they try OCSP first and fall
+ * back to CRLs. Returns 0 or -errno. */
 int revocation_start(struct loop *loop, bool by_ocsp, struct revocation **out);
-/* What was not answered is never answered. Waits for an authority that is being asked. NULL is fine. */
+/* Stops the threads and frees r, which may be NULL. Waits for any HTTP request that is in progress.
+ * The callbacks of unfinished checks are never called. */
 void revocation_stop(struct revocation *r);
 
-/* Calls fn from the loop, and not from here, once it is answered. chain: borrowed; each certificate is signed by the next,
- * and the last is trusted. */
-struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) *chain,
+/* Starts a revocation check of a certificate chain. The event loop calls fn when the check is
+ * complete; this function never calls fn directly. chain is borrowed. Each certificate in it must
+ * be signed by the following certificate, and the last certificate is trusted. */
+struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * chain,
                                         void (*fn)(void *arg), void *arg);
-/* Ends it, answered or not, also after revocation_stop. */
+/* Frees the check, or abandons it if it is not complete yet. This may also be called after
+ * revocation_stop. */
 void revocation_check_free(struct revocation_check *c);
 
 #endif

@@ -20,7 +20,7 @@ const char *sasl_identity_password(const struct sasl_identity *i, const char *us
     if (i->super_password && len == 5 && memcmp(user, "super", len) == 0) {
         return i->super_password;
     }
-    /* As in Java the last one counts. */
+    /* Search backwards, because the last entry for a user wins, as it does in Java. */
     for (size_t k = s->option_count; k > 0; k--) {
         const char *name = s->options[k - 1].name;
         if (strncmp(name, user_prefix, USER_PREFIX_LEN) == 0 &&
@@ -42,7 +42,8 @@ static bool has_users(const struct jaas_section *s)
     return false;
 }
 
-/* NULL: there is no Kerberos on this host. */
+/* Returns the default Kerberos realm, which the caller frees, or NULL if this host has none
+ * configured. */
 static char *find_default_realm(void)
 {
     krb5_context context;
@@ -71,7 +72,8 @@ static char *choose_replay_cache(const char *data_dir)
     return xasprintf("file2:%s/krb5.rcache2", data_dir);
 }
 
-/* NULL, or what is wrong. */
+/* Fills in the identity's Kerberos settings from its JAAS section. Returns NULL on success, or a
+ * static message that says what is missing. */
 static const char *take_kerberos(struct sasl_identity *i, const char *peer_principal)
 {
     i->is_kerberos = true;
@@ -111,7 +113,8 @@ static const char *take_section(struct sasl_identity *i, const struct sasl_ident
                                                             : "has no user_NAME=\"PASSWORD\"";
 }
 
-/* Without our key every login would fail, later. NULL, or what is wrong, which the caller frees. */
+/* Checks that the keytab has the key of this server's principal, without which every login would
+ * fail later. Returns NULL on success, or an error message that the caller frees. */
 static char *look_for_key(const struct sasl_identity *i)
 {
     krb5_context context;

@@ -3,15 +3,15 @@
 #define SERVER_NET_SASL_IDENTITY_H
 
 /*
- * What this server knows of one kind of SASL login, from a section of the JAAS file:
+ * Loads the credentials for one kind of SASL login from a section of the JAAS file. What the
+ * section holds depends on the direction of the login and on the mechanism:
  *
- *                         DIGEST-MD5                        GSSAPI
- *      others log in      all users and their passwords     our Kerberos principal
- *      we log in          our user and password             our Kerberos principal
+ *                        DIGEST-MD5                        GSSAPI
+ *      incoming logins   all users and their passwords     this server's Kerberos principal
+ *      outgoing logins   this server's user and password   this server's Kerberos principal
  *
- * ZooKeeper has one mechanism per section, and does not name it on the wire.
- *
- * Read once, then any thread.
+ * In ZooKeeper, each section has a single mechanism, and the protocol does not transmit its name.
+ * Once the credentials are loaded, any thread may read them.
  */
 #include <stdbool.h>
 
@@ -20,43 +20,54 @@
 #include "server/net/principal_name.h"
 
 struct sasl_identity_options {
-    const char *path;    /* of the JAAS file */
+    const char *path; /* the path of the JAAS file */
     const char *section;
-    const char *service; /* this and the next: what both sides of DIGEST-MD5 must agree in */
+    /* For DIGEST-MD5, the service and the domain on which client and server must agree. */
+    const char *service;
     const char *domain;
     struct principal_rules names;
-    const char *super_password; /* of the user `super', whatever the file says; NULL: as the file says */
-    /* Where we log in by Kerberos: the other side's SERVICE/HOST, _HOST being its name. NULL: others log in. */
+    /* If not NULL, the password of the user "super", which overrides the JAAS file. */
+    const char *super_password;
+    /* For outgoing logins, the peer's Kerberos principal as SERVICE/HOST, where _HOST stands for
+     * the peer's host name. NULL selects incoming logins. */
     const char *peer_principal;
-    const char *data_dir; /* for Kerberos' replay cache, if its default directory is read-only */
+    /* Holds the Kerberos replay cache if its default directory is read-only. */
+    const char *data_dir;
 };
 
 struct sasl_identity {
-    struct jaas_file file; /* owned; has the passwords */
+    struct jaas_file file; /* owned; holds the passwords */
     bool is_kerberos;
-    char *service;       /* owned, as the host; of the side where one logs in */
+    /* The service name and the host name of the side that accepts the login. Both are owned. */
+    char *service;
     char *host;
-    const char *user;    /* ours, as the next two; borrowed from the file; NULL: others log in, or is_kerberos */
+    /* The user and password for outgoing DIGEST-MD5 logins, or NULL for incoming logins and for
+     * Kerberos. These two strings and principal point into `file`. */
+    const char *user;
     const char *password;
-    const char *principal; /* NULL: not is_kerberos */
-    const char *keytab;  /* NULL: Kerberos' default */
-    char *default_realm; /* owned; of Kerberos */
-    char *replay_cache;  /* owned; NULL: Kerberos' default */
+    const char *principal; /* this server's Kerberos principal; NULL unless is_kerberos */
+    const char *keytab;    /* NULL selects the default keytab */
+    char *default_realm;   /* owned; the default Kerberos realm */
+    char *replay_cache;    /* owned; NULL selects the default replay cache */
     struct principal_rules names;
-    const char *super_password; /* borrowed; NULL: the file has it, if any */
+    /* Borrowed. If not NULL, it overrides the JAAS file's password for the user "super". */
+    const char *super_password;
 };
 
-/* 1: here it is; 0: the file has no such section; -EINVAL: an ERROR line says what is wrong. */
+/* Loads a section of the JAAS file into *out. Returns 1 on success, or 0 if the file has no such
+ * section. On failure, logs an error and returns -EINVAL. */
 int sasl_identity_open(const struct sasl_identity_options *o, struct sasl_identity *out);
-/* Zeros are fine. */
+/* Frees the identity's contents. Accepts a zeroed struct. */
 void sasl_identity_close(struct sasl_identity *i);
 
-/* NULL: there is no such user. */
+/* Returns the user's password, or NULL if there is no such user. */
 const char *sasl_identity_password(const struct sasl_identity *i, const char *user, size_t len);
 
-/* A member's host as principals have it, in lower case. The caller frees it. */
+/* Returns a member's host name in lower case, as it appears in Kerberos principals. The caller
+ * frees the result. */
 char *sasl_identity_principal_host(const char *host);
-/* The login at the member on that host. It borrows from both arguments. */
+/* Returns the parameters for a Kerberos login to the member on the given host. The result borrows
+ * strings from both arguments. */
 struct kerberos_login sasl_identity_kerberos_login(const struct sasl_identity *i, const char *host);
 
 #endif

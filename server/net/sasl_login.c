@@ -17,20 +17,21 @@ enum { CALLBACKS = 3 };
 
 struct sasl_login {
     const struct sasl_identity *identity; /* borrowed */
-    sasl_conn_t *conn;                    /* NULL: libsasl2 has refused to begin */
+    sasl_conn_t *conn; /* NULL if libsasl2 could not create its connection state */
     sasl_callback_t callbacks[CALLBACKS];
-    gss_cred_id_t credential; /* owned; the acceptor's, for Kerberos */
+    gss_cred_id_t credential; /* owned; this server's Kerberos credential for accepting logins */
     bool has_begun;
-    char *claimed; /* the name that a password was looked up for; owned, as the name */
+    char *claimed; /* owned, as is name; the user whose password libsasl2 has looked up */
     char *name;
     char error[400];
 };
 
-/* ---- what libsasl2 asks ---------------------------------------------------------------------- */
+/* ---- callbacks from libsasl2 ----------------------------------------------------------------- */
 
 static const char table_name[] = "zkserver";
 
-/* Of the settings that other programs have in /etc/sasl2. */
+/* Supplies libsasl2 with the options that other programs keep in /etc/sasl2. The only option set
+ * here selects this server's password table. */
 static int on_getopt(void *context, const char *plugin, const char *option, const char **result,
                      unsigned *len)
 {
@@ -46,8 +47,9 @@ static int on_getopt(void *context, const char *plugin, const char *option, cons
     return SASL_OK;
 }
 
-/* A client may ask to act as somebody else, and Java's asks to act as itself, in other words. It never does: only the name
- * that it has proved counts. */
+/* Accepts any authorization id that the client requests. Java's client requests its own identity,
+ * but in a different spelling. This is safe because the server ignores the requested id, and uses
+ * only the name that the client has authenticated as. */
 static int on_proxy_policy(sasl_conn_t *conn, void *context, const char *requested,
                            unsigned requested_len, const char *proved, unsigned proved_len,
                            const char *realm, unsigned realm_len, struct propctx *properties)
@@ -64,8 +66,8 @@ static int on_proxy_policy(sasl_conn_t *conn, void *context, const char *request
     return SASL_OK;
 }
 
-/* Looks a user's password up. The login is what the connection's policy callback has for its context, since libsasl2 has no
- * other place for it. */
+/* Looks up a user's password for libsasl2. The struct sasl_login is retrieved from the context of
+ * the connection's proxy policy callback, because libsasl2 offers no other place to store it. */
 static int look_up(void *context, sasl_server_params_t *params, unsigned flags, const char *user,
                    unsigned len)
 {
@@ -103,11 +105,11 @@ static int init_table(const sasl_utils_t *utils, int version_max, int *version,
     return SASL_OK;
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- life cycle ------------------------------------------------------------------------------ */
 
 int sasl_login_start_library(void)
 {
-    /* libsasl2 keeps the list. */
+    /* The array is static because libsasl2 keeps a pointer to it. */
     static const sasl_callback_t callbacks[] = {
         { SASL_CB_GETOPT, SASL_PROC(on_getopt), NULL },
         { SASL_CB_LOG, SASL_PROC(sasl_library_ignore_log), NULL },
@@ -132,7 +134,7 @@ static const char *mechanism_of(const struct sasl_identity *i)
     return i->is_kerberos ? "GSSAPI" : "DIGEST-MD5";
 }
 
-/* What Debian calls the module. */
+/* Returns the name of the Debian package that provides the identity's SASL mechanism. */
 static const char *package_of(const struct sasl_identity *i)
 {
     return i->is_kerberos ? "libsasl2-modules-gssapi-mit" : "libsasl2-modules";
@@ -159,7 +161,9 @@ struct sasl_login *sasl_login_new(const struct sasl_identity *identity)
     l->callbacks[0] = (sasl_callback_t){ SASL_CB_GETOPT, SASL_PROC(on_getopt), l };
     l->callbacks[1] = (sasl_callback_t){ SASL_CB_PROXY_POLICY, SASL_PROC(on_proxy_policy), l };
     l->callbacks[2] = (sasl_callback_t){ SASL_CB_LIST_END, NULL, NULL };
-    /* DIGEST-MD5 ends with an answer of the server, which is a part of its success here. Names have no realm then. */
+    /* DIGEST-MD5 ends with a token from the server, and SASL_SUCCESS_DATA makes libsasl2 return
+     * that token together with the success. No user realm is passed, so user names have no
+     * realm. */
     int rc = sasl_server_new(identity->service, identity->host, NULL, NULL, NULL, l->callbacks,
                              SASL_SUCCESS_DATA, &l->conn);
     if (rc != SASL_OK) {
@@ -167,7 +171,8 @@ struct sasl_login *sasl_login_new(const struct sasl_identity *identity)
         snprintf(l->error, sizeof(l->error), "libsasl2: %s", sasl_errstring(rc, NULL, NULL));
         return l;
     }
-    /* ZooKeeper has TLS for that: no encryption behind the login. */
+    /* Disable SASL's own encryption of the traffic after the login. ZooKeeper uses TLS for
+     * encryption. */
     const sasl_security_properties_t plain = { .max_ssf = 0, .maxbufsize = 65536 };
     sasl_setprop(l->conn, SASL_SEC_PROPS, &plain);
     return l;
@@ -186,7 +191,7 @@ void sasl_login_free(struct sasl_login *l)
     free(l);
 }
 
-/* ---- a step ---------------------------------------------------------------------------------- */
+/* ---- processing a token ---------------------------------------------------------------------- */
 
 static void tell_failure(struct sasl_login *l, int rc)
 {
@@ -198,7 +203,8 @@ static void tell_failure(struct sasl_login *l, int rc)
     } else {
         snprintf(l->error, sizeof(l->error), "%s", sasl_errdetail(l->conn));
     }
-    /* The name comes from outside, and goes into a log. */
+    /* Replace control characters, because the message is logged and may contain a user name that
+     * the client chose. */
     for (char *c = l->error; *c; c++) {
         if ((unsigned char)*c < ' ' || *c == 0x7f) {
             *c = '?';
@@ -206,8 +212,9 @@ static void tell_failure(struct sasl_login *l, int rc)
     }
 }
 
-/* The name that was proved, never the one that was asked for. False: a name that is in no table, which a realm of the
- * client's own invention makes. */
+/* Sets l->name from the name that the client has authenticated as, and never from the authorization
+ * id that it requested. Returns false if there is no such name, or if it is not a configured user,
+ * which happens when the client makes up its own realm. */
 static bool take_name(struct sasl_login *l)
 {
     const struct sasl_identity *i = l->identity;
@@ -236,8 +243,9 @@ static void describe_gss_error(struct sasl_login *l, OM_uint32 minor)
     gss_release_buffer(&ignored, &text);
 }
 
-/* Accepts tickets for exactly the configured principal. libsasl2 would use a host-based name, which
- * Kerberos canonicalizes through DNS. The keytab is read for each login, so it can be replaced. */
+/* Acquires a Kerberos credential that accepts tickets for exactly the configured principal. By
+ * default libsasl2 would use a host-based name, which Kerberos canonicalizes through DNS. The
+ * keytab is read for each login, so it can be replaced while the server runs. */
 static bool acquire_credential(struct sasl_login *l)
 {
     const struct sasl_identity *i = l->identity;
@@ -302,7 +310,8 @@ enum sasl_outcome sasl_login_take(struct sasl_login *l, const uint8_t *token, si
         tell_failure(l, rc);
         return SASL_LOGIN_FAILED;
     }
-    /* Java's client waits for an answer as long as there is one, if only an empty one. */
+    /* Java's client waits for a reply as long as the exchange continues, so even an empty token
+     * must be sent. */
     *has_answer = rc == SASL_CONTINUE || out_len > 0;
     buf_append(answer, out, out_len);
     return rc == SASL_OK ? SASL_LOGIN_DONE : SASL_LOGIN_GOES_ON;

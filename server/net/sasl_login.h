@@ -3,14 +3,16 @@
 #define SERVER_NET_SASL_LOGIN_H
 
 /*
- * One login, by libsasl2, which has the mechanisms: tokens in, tokens out.
+ * The server's side of one SASL login. It passes the client's tokens to libsasl2, which implements
+ * the mechanisms, and returns the tokens to send back. Each call of sasl_login_take has one of
+ * three outcomes:
  *
- *      new --take(token)--> GOES_ON: an answer, then take the next one
- *                           DONE:    perhaps an answer; the name counts
- *                           FAILED:  the error says why
+ *      GOES_ON   send the reply, then pass in the client's next token
+ *      DONE      send the reply, if there is one; sasl_login_name is now valid
+ *      FAILED    sasl_login_error gives the reason
  *
- * It may wait for a disk or for DNS: Kerberos reads its files, and looks its own host up. So all logins of a process belong
- * to one thread (server/net/sasl_thread.h).
+ * A call may block on the disk or on DNS, because Kerberos reads its files and looks up the local
+ * host. Logins therefore run on a separate thread (server/net/sasl_thread.h).
  */
 #include <stdbool.h>
 
@@ -20,24 +22,27 @@
 
 struct sasl_login;
 
-/* Before the first login; fine to be called again. 0, or -EINVAL after an ERROR line. */
+/* Initialises libsasl2. Call this before the first login; further calls are harmless. Returns 0, or
+ * logs an error and returns -EINVAL. */
 int sasl_login_start_library(void);
-/* Whether libsasl2 has the mechanism, which is a package of its own; else an ERROR line names it. */
+/* Returns true if libsasl2 has the plugin for the identity's mechanism. Otherwise logs an error
+ * that names the package to install. */
 bool sasl_login_is_possible(const struct sasl_identity *identity);
 
-/* Somebody else logs in here. The identity is borrowed. */
+/* Creates the state for a login of a client or peer to this server. The identity is borrowed. */
 struct sasl_login *sasl_login_new(const struct sasl_identity *identity);
-/* NULL is fine. */
+/* Frees the login. Accepts NULL. */
 void sasl_login_free(struct sasl_login *l);
 
-/* Takes what the other side has said, and appends the answer. *has_answer: an answer may be empty, which is not the same as
- * none. */
+/* Processes a token from the client, and appends the reply token to answer. Sets *has_answer if a
+ * reply must be sent, because an empty reply is not the same as no reply. */
 enum sasl_outcome sasl_login_take(struct sasl_login *l, const uint8_t *token, size_t len,
                                   struct buf *answer, bool *has_answer);
 
-/* Who it is, as ACLs have it; once DONE. */
+/* Returns the authenticated name, in the form that ACLs use. It is valid after SASL_LOGIN_DONE. */
 const char *sasl_login_name(const struct sasl_login *l);
-/* Why it has failed, with the name that was claimed, if any. */
+/* Returns a message that says why the login failed. For an unknown user or a wrong password, it
+ * includes the user name that the client claimed. */
 const char *sasl_login_error(const struct sasl_login *l);
 
 #endif

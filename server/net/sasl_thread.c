@@ -9,7 +9,8 @@
 #include "common/security/kerberos_ticket.h"
 #include "common/xalloc.h"
 
-/* Tokens prove who somebody is, for a while: they stay in no memory that is given back. */
+/* Wipes and frees the token buffer. A token can prove an identity for some time, so it must not
+ * remain in freed memory. */
 static void forget_token(struct sasl_talk *talk)
 {
     if (talk->token.data) {
@@ -18,7 +19,7 @@ static void forget_token(struct sasl_talk *talk)
     buf_fini(&talk->token);
 }
 
-/* ---- in the thread --------------------------------------------------------------------------- */
+/* ---- worker thread --------------------------------------------------------------------------- */
 
 static void free_talk(struct sasl_talk *talk)
 {
@@ -34,7 +35,8 @@ static void free_talk(struct sasl_talk *talk)
     free(talk);
 }
 
-/* Of somebody who logs in here. */
+/* Processes a token of an incoming login, in which a client or peer authenticates to this
+ * server. */
 static void take_accepted(struct sasl_talk *talk, struct buf *answer)
 {
     if (!talk->login) {
@@ -46,7 +48,8 @@ static void take_accepted(struct sasl_talk *talk, struct buf *answer)
     snprintf(talk->error, sizeof(talk->error), "%s", sasl_login_error(talk->login));
 }
 
-/* Contacts the KDC only if there is no valid ticket. False: talk->error says why. */
+/* Selects the Kerberos ticket for an outgoing login, and contacts the KDC only if there is no valid
+ * ticket. On failure, returns false with the reason in talk->error. */
 static bool select_ticket(struct sasl_talk *talk, const struct kerberos_login *login)
 {
     char *error = kerberos_ticket_is_valid(login) ? NULL : kerberos_ticket_refresh(login, NULL);
@@ -60,7 +63,8 @@ static bool select_ticket(struct sasl_talk *talk, const struct kerberos_login *l
     return ok;
 }
 
-/* NULL: talk->error says why. */
+/* Creates the SASL client for an outgoing login. On failure, returns NULL with the reason in
+ * talk->error. */
 static struct sasl_client *begin_client(struct sasl_talk *talk)
 {
     const struct sasl_identity *i = talk->identity;
@@ -75,7 +79,7 @@ static struct sasl_client *begin_client(struct sasl_talk *talk)
     return sasl_client_begin(&o);
 }
 
-/* Of the other side, where we log in. */
+/* Processes a token of an outgoing login, in which this server authenticates to a peer. */
 static void take_connected(struct sasl_talk *talk, struct buf *answer)
 {
     if (!talk->client) {
@@ -108,7 +112,8 @@ static void handle(void *arg, struct queue_item *chain)
         if (talk->is_over) {
             free_talk(talk);
         } else {
-            /* While the KDC does not answer, servers give up and try again: that must not pile up here. */
+            /* Skip abandoned logins. While the KDC is unresponsive, logins time out and are
+             * retried, and the old attempts must not pile up in this thread. */
             if (!atomic_load(&talk->is_abandoned)) {
                 take_token(talk);
             }
@@ -117,7 +122,7 @@ static void handle(void *arg, struct queue_item *chain)
     }
 }
 
-/* ---- in the loop ----------------------------------------------------------------------------- */
+/* ---- event loop thread ----------------------------------------------------------------------- */
 
 static void send_to_end(struct sasl_talk *talk)
 {
@@ -170,7 +175,8 @@ err_queue:
 void sasl_thread_stop(struct sasl_thread *t)
 {
     worker_stop(&t->worker);
-    /* The thread is gone, so what has come back from it can be freed here. */
+    /* The worker thread has exited, so the logins that it has returned can be freed on this
+     * thread. */
     struct queue_item *item = thread_queue_pop_all(&t->answered);
     while (item) {
         struct sasl_talk *talk = (struct sasl_talk *)item;

@@ -3,12 +3,12 @@
 #define SERVER_NET_SASL_THREAD_H
 
 /*
- * SASL logins without stopping the loop: one may wait for a disk, for DNS or for the KDC, so they are worked on in a
- * thread of their own.
+ * Runs SASL logins on a worker thread. A login may block on the disk, on DNS or on the KDC, and
+ * must not stall the event loop.
  *
  *      loop: sasl_talk_say --> [queue] --> thread: sasl_login_take --> [queue] --> loop: fn
  *
- * Loop thread only.
+ * Call these functions only on the event loop's thread.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -27,41 +27,52 @@ struct sasl_thread {
     struct loop_io answered_io;
 };
 
-/* One login. From sasl_talk_say until fn it is the thread's. */
+/* The state of one SASL login. The worker thread owns it from a call of sasl_talk_say until the
+ * callback fn is called. */
 struct sasl_talk {
-    struct queue_item item;                /* first */
+    struct queue_item item; /* must be the first member */
     struct sasl_thread *thread;
-    const struct sasl_identity *identity;  /* borrowed */
-    char *host;                            /* owned; where we log in; NULL: somebody logs in here */
-    struct sasl_login *login;              /* the thread's, also between tokens, as the next; one is NULL */
+    const struct sasl_identity *identity; /* borrowed */
+    char *host; /* owned; the peer's host for an outgoing login, or NULL for an incoming login */
+    /* An incoming login uses `login`, and an outgoing login uses `client`. Only the worker thread
+     * uses these two fields, even between tokens. */
+    struct sasl_login *login;
     struct sasl_client *client;
-    struct buf token;                      /* what the other side has said, then the answer to it */
+    struct buf token; /* the peer's token, which the worker thread replaces with the reply */
     bool has_answer;
     enum sasl_outcome outcome;
-    const char *name;                      /* who has logged in here, once DONE */
-    char error[400];                       /* once FAILED */
-    void (*fn)(void *arg);                 /* called once there is an outcome */
+    const char *name;      /* the authenticated name, after an incoming login has succeeded */
+    char error[400];       /* the reason, after the login has failed */
+    void (*fn)(void *arg); /* called each time a token has been processed */
     void *arg;
-    bool is_with_thread;                   /* the loop's */
-    bool is_refused;                       /* set before sasl_talk_free to discard our Kerberos ticket */
-    bool is_over;                          /* sent there only to be freed */
-    atomic_bool is_abandoned;              /* nobody waits: not worked on any more, and freed when it comes back */
+    /* The login has been passed to the worker thread, which has not returned it yet. Only the event
+     * loop's thread uses this flag. */
+    bool is_with_thread;
+    /* Set this before sasl_talk_free to discard this server's Kerberos ticket for the peer. */
+    bool is_refused;
+    bool is_over; /* the login was sent to the worker thread only to be freed */
+    /* The caller no longer waits for the result. The worker thread skips the login, which is freed
+     * after it returns to the event loop. */
+    atomic_bool is_abandoned;
 };
 
-/* After sasl_login_start_library. 0 or -errno. */
+/* Starts the worker thread. Call sasl_login_start_library first. Returns 0 or -errno. */
 int sasl_thread_start(struct sasl_thread *t, struct loop *loop);
-/* All talks must have been ended. Waits for one that is worked on. */
+/* Stops the worker thread, and waits for any token that it is processing. sasl_talk_free must have
+ * been called for every login. */
 void sasl_thread_stop(struct sasl_thread *t);
 
-/* Somebody is about to log in here. */
+/* Creates the state for an incoming login, in which a client or peer authenticates to this
+ * server. */
 struct sasl_talk *sasl_talk_new(struct sasl_thread *t, const struct sasl_identity *identity,
                                 void (*fn)(void *arg), void *arg);
-/* We are about to log in at host. */
+/* Creates the state for an outgoing login, in which this server authenticates to host. */
 struct sasl_talk *sasl_talk_new_to(struct sasl_thread *t, const struct sasl_identity *identity,
                                    const char *host, void (*fn)(void *arg), void *arg);
-/* Gives the token to the thread. fn is called from the loop, and not from here; nothing else may be said before. */
+/* Passes the peer's token to the worker thread. The event loop calls talk->fn when the token has
+ * been processed; this function never calls it directly. Do not pass another token before then. */
 void sasl_talk_say(struct sasl_talk *talk, const uint8_t *token, size_t len);
-/* Ends it in any state. NULL is fine. */
+/* Ends the login in any state, and has it freed asynchronously. Accepts NULL. */
 void sasl_talk_free(struct sasl_talk *talk);
 
 #endif

@@ -11,7 +11,9 @@
 
 enum {
     TICK_MS = 500,
-    PAUSE_S_MAX = 60, /* also bounds the delay until a new member has a ticket */
+    /* The longest pause between renewal jobs. It also limits how long a new member goes without a
+     * ticket. */
+    PAUSE_S_MAX = 60,
 };
 
 struct ticket_renewer {
@@ -20,20 +22,21 @@ struct ticket_renewer {
     const struct sasl_identity *identity;
     struct loop_timer timer;
     struct worker worker;
-    _Atomic int64_t due_ms; /* INT64_MAX while the worker has a job */
+    _Atomic int64_t due_ms; /* when the next renewal job is due; INT64_MAX while a job runs */
     atomic_bool is_stopping;
-    int64_t backoff_s; /* the worker's; 0: the last job succeeded */
+    int64_t backoff_s; /* used only by the worker thread; 0 if the last job succeeded */
 };
 
 struct job {
-    struct queue_item item; /* first */
+    struct queue_item item; /* must be the first member */
     char **hosts;           /* owned */
     size_t count;
 };
 
 /* ---- worker thread --------------------------------------------------------------------------- */
 
-/* Returns the seconds until the next job. */
+/* Refreshes the Kerberos ticket for each host in the job. Returns the number of seconds until the
+ * next job is due. */
 static int64_t renew(struct ticket_renewer *r, const struct job *job)
 {
     int64_t pause_s = PAUSE_S_MAX;
@@ -62,7 +65,8 @@ static int64_t renew(struct ticket_renewer *r, const struct job *job)
     return pause_s;
 }
 
-/* There is one job at a time. */
+/* Runs a renewal job on the worker thread. Only one job is queued at a time, so chain has a single
+ * item. */
 static void handle(void *arg, struct queue_item *chain)
 {
     struct ticket_renewer *r = arg;

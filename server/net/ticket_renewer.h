@@ -3,9 +3,9 @@
 #define SERVER_NET_TICKET_RENEWER_H
 
 /*
- * Keeps a valid Kerberos ticket for every other member, so that an election does not depend on the
- * KDC. It has its own thread, because logins must not wait for a KDC that does not respond. Call
- * from the loop thread only.
+ * Keeps a valid Kerberos ticket for each of the other members of the ensemble, so that an election
+ * does not depend on the KDC. The renewer has its own thread, because logins must not wait for a
+ * KDC that does not respond. Call these functions only on the event loop's thread.
  */
 #include "server/net/loop.h"
 #include "server/net/members.h"
@@ -13,10 +13,12 @@
 
 struct ticket_renewer;
 
-/* The arguments are borrowed until ticket_renewer_stop. 0 or -errno. */
+/* Starts the renewal thread. The arguments are borrowed until ticket_renewer_stop. Returns 0 or
+ * -errno. */
 int ticket_renewer_start(struct loop *loop, const struct members *members,
                          const struct sasl_identity *identity, struct ticket_renewer **out);
-/* Waits for a pending request to the KDC. Accepts NULL. */
+/* Stops the renewal thread and frees r, which may be NULL. Waits for any pending request to the
+ * KDC. */
 void ticket_renewer_stop(struct ticket_renewer *r);
 
 #endif

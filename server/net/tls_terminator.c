@@ -17,7 +17,7 @@
 
 struct tls_terminator {
     struct tls_terminator_options options;
-    struct tls_options tls; /* a copy, with borrowed texts */
+    struct tls_options tls; /* a copy of the caller's TLS options; its strings are borrowed */
     struct loop loop;
     struct tls_source source;
     struct channel_options channel;
@@ -29,23 +29,26 @@ struct tls_terminator {
     pthread_t thread;
 };
 
-/* A connection. Its bytes wait here only while the side that gets them takes none; the other side is not read then. */
+/* One relayed connection between a client and the owner, which is the service behind the
+ * terminator. Bytes stay in the buffers only while the receiving side cannot accept them, and the
+ * sending side is not read during that time. */
 struct relay {
     struct list link;
     struct tls_terminator *front;
     struct sockaddr_storage address;
     struct channel client;
-    struct loop_io owner; /* our end of the pair */
-    int owners_end;       /* the other one; -1: the owner has it */
+    struct loop_io owner; /* the terminator's end of the socket pair */
+    int owners_end; /* the service's end of the socket pair; -1 once it has been handed over */
     struct buf to_owner;
     struct buf to_client;
-    bool client_is_done; /* it sends no more, or nobody listens to it */
+    bool client_is_done; /* the client has stopped sending, or the service has stopped reading */
     bool owner_is_done;
 };
 
 /* ---- relaying -------------------------------------------------------------------------------- */
 
-/* Notes that the owner sends no more, and reads no more either. */
+/* Closes the terminator's end of the socket pair, after which no data pass to or from the
+ * service. */
 static void close_owner(struct relay *r)
 {
     if (!r->owner_is_done) {
@@ -69,7 +72,8 @@ static void relay_free(struct relay *r)
     free(r);
 }
 
-/* Says why TLS has failed. Who can do no TLS comes again and again, so this is told once in a while. */
+/* Logs why TLS has failed on a connection. The message is rate-limited, because a client that
+ * cannot complete the handshake tends to retry repeatedly. */
 static void tell_failure(const struct relay *r)
 {
     struct tls_terminator *f = r->front;
@@ -82,7 +86,8 @@ static void tell_failure(const struct relay *r)
     }
 }
 
-/* Receives from the client. False: the connection has failed. */
+/* Reads from the client into r->to_owner, if that buffer is empty. Returns false if the connection
+ * has failed. */
 static bool receive_request(struct relay *r)
 {
     if (r->client_is_done || buf_readable(&r->to_owner) > 0) {
@@ -99,7 +104,8 @@ static bool receive_request(struct relay *r)
     return true;
 }
 
-/* Gives the owner the connection, as soon as it is known who speaks. */
+/* Hands the service its end of the socket pair, as soon as the handshake is complete and the
+ * client's certificate, if any, is known. */
 static void hand_over(struct relay *r)
 {
     const struct tls_terminator_options *o = &r->front->options;
@@ -110,7 +116,8 @@ static void hand_over(struct relay *r)
     }
 }
 
-/* Gives the owner what the client has sent. An owner who has closed its end may have answered before. */
+/* Forwards the client's bytes to the service. A failed send does not end the relay, because the
+ * service may have written a response before it closed its end. */
 static void pass_request(struct relay *r)
 {
     while (buf_readable(&r->to_owner) > 0 && !r->owner_is_done) {
@@ -131,7 +138,8 @@ static void pass_request(struct relay *r)
     }
 }
 
-/* Receives from the owner: all there is once it has hung up, since the loop would tell of that again and again. */
+/* Reads the service's response into r->to_client. If the service has hung up, reads everything that
+ * is left, because the event loop would otherwise keep reporting the hangup. */
 static void receive_answer(struct relay *r, bool is_hung_up)
 {
     while (!r->owner_is_done && (is_hung_up || buf_readable(&r->to_client) == 0)) {
@@ -148,7 +156,8 @@ static void receive_answer(struct relay *r, bool is_hung_up)
     }
 }
 
-/* Sends the client what the owner has answered. False: that was all, or it has failed. */
+/* Sends the service's response to the client. Returns false if the relay should end, because
+ * sending failed or because the service has closed its end and everything has been sent. */
 static bool pass_answer(struct relay *r)
 {
     while (buf_readable(&r->to_client) > 0) {
@@ -195,7 +204,8 @@ static void relay_step(struct relay *r, bool is_hung_up)
 static void on_client(void *arg, uint32_t events)
 {
     struct relay *r = arg;
-    /* A client that is not read from any more can only show by these that it is gone. */
+    /* Once the relay has stopped reading from the client, EPOLLERR and EPOLLHUP are the only signs
+     * that the client is gone. */
     if (r->client_is_done && (events & (EPOLLERR | EPOLLHUP))) {
         relay_free(r);
         return;
@@ -251,7 +261,7 @@ err_pair:
     free(r);
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- life cycle ------------------------------------------------------------------------------ */
 
 static void *run(void *arg)
 {
@@ -264,7 +274,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* 0 or -errno. Signals are for the main thread. */
+/* Starts the terminator's thread with all signals blocked, because the main thread handles signals.
+ * Returns 0 or -errno. */
 static int start_thread(struct tls_terminator *f)
 {
     sigset_t all;
@@ -274,7 +285,8 @@ static int start_thread(struct tls_terminator *f)
     int rc = pthread_create(&f->thread, NULL, run, f);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (rc == 0) {
-        pthread_setname_np(f->thread, "zk-tls"); /* only for people to read */
+        /* The name is only for diagnostics, so errors are ignored. */
+        pthread_setname_np(f->thread, "zk-tls");
     }
     return -rc;
 }

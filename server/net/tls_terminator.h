@@ -3,8 +3,8 @@
 #define SERVER_NET_TLS_TERMINATOR_H
 
 /*
- * A TLS terminator for a service that has no TLS of its own. It relays each accepted connection to one end of a socket
- * pair, and the owner serves the other end as if it were the client's socket.
+ * A TLS terminator for a service that has no TLS of its own. It relays each accepted connection to
+ * one end of a socket pair, and the owner serves the other end as if it were the client's socket.
  *
  *      client <--TLS or plain--> [ struct tls_terminator ] <--plain--> owner
  *
@@ -17,27 +17,30 @@
 struct tls_terminator;
 
 struct tls_terminator_options {
-    const char *name;       /* of the port, for log lines; static */
-    const char *host;       /* where to listen */
-    int port;               /* 0: any */
-    enum channel_mode mode; /* TLS or EITHER */
+    const char *name;       /* the port's name in log messages; a static string */
+    const char *host;       /* the address to listen on */
+    int port;               /* 0 selects any free port */
+    enum channel_mode mode; /* whether to accept only TLS, or both TLS and plain connections */
     const struct tls_options *tls;
-    bool reloads;        /* its files are read again when they change */
-    int connections_max; /* more are closed at once */
-    /* Called on the terminator's thread after each handshake. The callee owns fd. certificate is the client's,
-     * borrowed; NULL: none. */
+    bool reloads;        /* reload the key and trust stores when their files change */
+    int connections_max; /* connections beyond this number are closed at once */
+    /* Called on the terminator's thread after each handshake. The callee owns fd. certificate is
+     * the client's certificate, which is borrowed, or NULL if the client presented none. */
     void (*take)(void *arg, int fd, const struct sockaddr_storage *client, const X509 *certificate);
     void *arg;
 };
 
-/* Listens and serves. The options are copied, and all that they point at is borrowed. 0; -EKEYREJECTED after an ERROR
- * line: there can be no TLS; another -errno: it cannot listen. */
+/* Starts listening and serving connections. The options are copied, but everything that they point
+ * to is borrowed. Returns 0 on success. If TLS cannot be set up, logs an error and returns
+ * -EKEYREJECTED. Returns another -errno if the port cannot be served. */
 int tls_terminator_open(const struct tls_terminator_options *options, struct tls_terminator **out);
-/* The port that is bound. */
+/* Returns the number of the port that the terminator listens on. */
 int tls_terminator_port(const struct tls_terminator *f);
-/* When its certificate expires, in seconds since 1970. Any thread. */
+/* Returns the time at which the server's certificate expires, in seconds since 1970. Any thread may
+ * call this. */
 int64_t tls_terminator_not_after_s(const struct tls_terminator *f);
-/* Closes the port and all its connections; nothing is taken any more. NULL is fine. */
+/* Closes the port and all its connections. The `take` callback is not called after this returns.
+ * Accepts NULL. */
 void tls_terminator_close(struct tls_terminator *f);
 
 #endif
