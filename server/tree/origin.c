@@ -3,7 +3,8 @@
 
 #include "common/buf.h"
 
-/* FNV-1a. The result is stored, so it must not depend on the build or the byte order. */
+/* The hash function is FNV-1a. The hash is stored on disk, so it must not depend on the build or on
+ * the byte order. */
 void origin_add(struct origin *o, int64_t zxid, int64_t time_ms, struct slice name)
 {
     struct buf bytes = BUF_EMPTY;
