@@ -3,14 +3,15 @@
 #define CLIENT_AUTH_FILE_H
 
 /*
- * Reads an auth file: the identities of a session, one `scheme:credentials` per line, so that no password appears on a
- * command line. Passwords are erased from memory when they are freed.
+ * Reads an auth file, which lists the credentials of a session as one `scheme:credentials` per
+ * line. The file keeps passwords off the command line. Passwords are erased from memory when they
+ * are freed.
  */
 #include <stddef.h>
 
 struct auth {
-    char *scheme;      /* owned: "digest" */
-    char *credentials; /* owned: "user:password"; never logged */
+    char *scheme;      /* owned; for example "digest" */
+    char *credentials; /* owned; for example "user:password"; never logged */
 };
 
 struct auth_list {
@@ -18,16 +19,19 @@ struct auth_list {
     size_t count;
 };
 
-/* Reads the file into an empty list. 0, or -errno with *error one line that the caller frees: the file must be a
- * regular one that others cannot read, nor its group change. After a failure the list is still empty. */
+/* Reads the auth file into out, which must be an empty list. The file must be a regular file that
+ * its group cannot write and that other users cannot access. Returns 0 or -errno. After a failure
+ * the list is still empty, and *error is a one-line message that the caller frees. */
 int auth_file_read(const char *path, struct auth_list *out, char **error);
-/* The same without the check of type and mode, so a pipe is accepted too: for `zkserver verify --auth-file`. */
+/* Reads the file like auth_file_read, but does not check its type and mode, so that `zkserver
+ * verify --auth-file` also accepts a pipe. */
 int auth_file_read_unchecked(const char *path, struct auth_list *out, char **error);
 void auth_list_add(struct auth_list *l, const char *scheme, const char *credentials);
 void auth_list_copy(struct auth_list *to, const struct auth_list *from);
-/* Leaves an empty list. */
+/* Erases and frees all entries, and leaves the list empty. */
 void auth_list_fini(struct auth_list *l);
-/* The credentials of the first entry of that scheme; NULL: there is none. */
+/* Returns the credentials of the first entry with the given scheme, or NULL if there is no such
+ * entry. */
 const char *auth_list_find(const struct auth_list *l, const char *scheme);
 
 #endif

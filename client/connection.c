@@ -18,16 +18,16 @@ enum { OUT_BYTES = 1 << 16, IN_BYTES = 1 << 16, SOME_BYTES = 4096 };
 
 struct connection {
     int fd;
-    struct tls_layer *tls;            /* owned; NULL: no TLS */
-    struct sasl_handshake *handshake; /* owned; NULL: no login */
-    bool is_full; /* the sender keeps a request, or the rest of one, that there was no room for */
-    bool hides_watches;      /* see connection_hide_watches */
-    bool is_drained;         /* the socket had no more than has been taken */
-    size_t out_len;          /* bytes in out */
-    size_t in_begin, in_end; /* of the bytes in in */
-    size_t out_cap;          /* OUT_BYTES, or the size of the largest inserted request */
-    uint8_t *out;            /* owned; requests that the socket has not got yet */
-    uint8_t in[IN_BYTES];    /* answers that nobody has got yet */
+    struct tls_layer *tls;            /* owned; NULL without TLS */
+    struct sasl_handshake *handshake; /* owned; NULL if there is no SASL login */
+    bool is_full;                     /* the last connection_send did not accept all of its data */
+    bool hides_watches;               /* clear the watch flag in outgoing reads */
+    bool is_drained;                  /* the last read emptied the socket */
+    size_t out_len;                   /* the number of bytes in the output buffer */
+    size_t in_begin, in_end;          /* the range of unread bytes in the input buffer */
+    size_t out_cap;       /* the output buffer's size; grows for a large inserted request */
+    uint8_t *out;         /* owned; requests that have not been written to the socket yet */
+    uint8_t in[IN_BYTES]; /* replies that the caller has not read yet */
 };
 
 struct connection *connection_new(int fd, const struct connection_plan *plan)
@@ -38,7 +38,8 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
     c->out = xmalloc(c->out_cap);
     c->tls = plan->tls ? tls_layer_new(fd, plan->tls, plan->host, plan->security) : NULL;
     if (plan->security && plan->security->has_tls && !plan->tls) {
-        shutdown(fd, SHUT_RDWR); /* rather nothing than a word without TLS */
+        /* TLS is required but unavailable, so make sure that nothing is sent in plain text. */
+        shutdown(fd, SHUT_RDWR);
     }
     if (!plan->skips_login && plan->security && security_has_login(plan->security)) {
         c->handshake = xcalloc(1, sizeof(*c->handshake));
@@ -48,9 +49,10 @@ struct connection *connection_new(int fd, const struct connection_plan *plan)
     return c;
 }
 
-/* ---- the socket ------------------------------------------------------------------------------------------ */
+/* ---- socket I/O ------------------------------------------------------------------------------ */
 
-/* Sends what has been gathered and data behind it; returns how much of data has left, or seems to have. */
+/* Sends the buffered output, followed by data. Returns how many bytes of data were sent. If a plain
+ * socket is broken, all of data counts as sent. */
 static size_t put(struct connection *c, const void *data, size_t len)
 {
     if (c->tls) {
@@ -66,7 +68,7 @@ static size_t put(struct connection *c, const void *data, size_t len)
     const struct msghdr message = { .msg_iov = parts, .msg_iovlen = 2 };
     ssize_t sent = sendmsg(c->fd, &message, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        shutdown(c->fd, SHUT_RDWR); /* who reads, or waits for that, gets to know it */
+        shutdown(c->fd, SHUT_RDWR); /* the next recv or poll will report the failure */
         c->out_len = 0;
         return len;
     }
@@ -81,7 +83,7 @@ static ssize_t take_secret(struct connection *c, void *data, size_t len, int fla
 {
     ssize_t plain;
     do {
-        put(c, NULL, 0); /* it may have waited for the handshake */
+        put(c, NULL, 0); /* buffered output may have been waiting for the TLS handshake */
         plain = tls_layer_recv(c->tls, c->in, sizeof(c->in), flags, &c->is_drained);
     } while (plain == 0 && !tls_layer_is_ended(c->tls));
     if (plain <= 0) {
@@ -94,7 +96,8 @@ static ssize_t take_secret(struct connection *c, void *data, size_t len, int fla
     return (ssize_t)taken;
 }
 
-/* Takes all that is there: up to len bytes for data, what is behind them for later. Returns as recv does. */
+/* Reads the available input from the socket. Up to len bytes go into data, and the rest is buffered
+ * for later. The return value is like that of recv(2). */
 static ssize_t take(struct connection *c, void *data, size_t len, int flags)
 {
     if (c->tls) {
@@ -112,7 +115,8 @@ static ssize_t take(struct connection *c, void *data, size_t len, int flags)
     return (ssize_t)len;
 }
 
-/* Whether there is something to send once the socket has room; more: the sender has something, too. */
+/* Returns true if there is output to send as soon as the socket is writable. `more` says that the
+ * caller has unsent data too. */
 static bool waits_for_room(const struct connection *c, bool more)
 {
     bool has_some = c->out_len > 0 || more;
@@ -131,7 +135,7 @@ void connection_free(struct connection *c)
     free(c);
 }
 
-/* ---- who asks ----------------------------------------------------------------------------------------------- */
+/* ---- sending and receiving for the caller ---------------------------------------------------- */
 
 bool connection_flush(struct connection *c)
 {
@@ -175,7 +179,8 @@ void connection_hide_watches(struct connection *c, bool hides)
     c->hides_watches = hides && !c->is_full;
 }
 
-/* A request comes behind its length: xid, type, path, and whether it leaves a watch. */
+/* Returns true if the request is a read that ends with a watch flag. Such a request consists of the
+ * xid, the type, the path and the flag. The length prefix is sent separately before it. */
 static bool is_watching_read(const uint8_t *request, size_t len)
 {
     enum { TYPE_AT = 4, PATH_AT = 8 };
@@ -222,12 +227,12 @@ bool connection_was_drained(struct connection *c)
     return was_drained;
 }
 
-/* What has come and was not taken, or what the socket has. */
+/* Returns buffered input if there is any, and otherwise reads from the socket. */
 static ssize_t receive(struct connection *c, void *data, size_t len, int flags)
 {
     size_t there = c->in_end - c->in_begin;
     if (there == 0) {
-        put(c, NULL, 0); /* what is answered has to be asked first */
+        put(c, NULL, 0); /* send the buffered requests before waiting for their replies */
         return take(c, data, len, flags);
     }
     size_t taken = len < there ? len : there;
@@ -237,7 +242,8 @@ static ssize_t receive(struct connection *c, void *data, size_t len, int flags)
     return (ssize_t)taken;
 }
 
-/* Goes on with the login as far as what comes allows. False: errno says why there is no more. */
+/* Advances the SASL login as far as the available input allows. Returns true once the login is
+ * complete. Otherwise it returns false, and errno gives the reason. */
 static bool pass_gate(struct connection *c, int flags)
 {
     struct sasl_handshake *g = c->handshake;

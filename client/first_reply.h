@@ -3,25 +3,27 @@
 #define CLIENT_FIRST_REPLY_H
 
 /*
- * Detects a server that requires authentication (enforce.auth.enabled). It fails the first request of an unauthenticated
- * connection and closes it. libzookeeper hides the reply to some requests, such as setWatches, so this module inspects
- * the reply stream up to the first ordinary reply:
+ * Detects a server that requires authentication (enforce.auth.enabled). Such a server fails the
+ * first request of an unauthenticated connection and then closes the connection. libzookeeper hides
+ * the replies to some requests, such as setWatches, so this module inspects the stream of replies
+ * up to the first ordinary reply:
  *
  *      connect response | any number of auth replies | first reply | ...
  *
- * Pure.
+ * The module does no I/O.
  */
 #include <stdbool.h>
 
 struct reply_header_fields;
 
-/* All zero: nothing has come yet. */
+/* Tracks the first replies of one connection. Zero-initialise it for a new connection. */
 struct first_reply {
     bool has_session;
     bool is_there;
 };
 
-/* Feeds the next reply of a connection. Returns true, once, if the server requires authentication. */
+/* Inspects the next reply of a connection. Returns true if this is the first ordinary reply and it
+ * shows that the server requires authentication. */
 bool first_reply_take(struct first_reply *f, const struct reply_header_fields *head);
 
 #endif

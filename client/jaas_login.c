@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The login that a JAAS file names, as the options for it would. */
+/* Reads the login from a JAAS file into the same settings that the login options would set. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,7 @@ static bool is_true(const struct jaas_section *section, const char *option)
     return value && strcasecmp(value, "true") == 0;
 }
 
-/* What the user has set himself goes first. */
+/* Sets the field unless it already has a value, because the user's own options take precedence. */
 static void set(char **field, const char *value)
 {
     *field = *field || !value ? *field : xstrdup(value);
@@ -29,7 +29,7 @@ static const char *take_password(struct security *s, const struct jaas_section *
         return "username and password are needed";
     }
     if (auth_list_find(&s->auths, "sasl")) {
-        return NULL; /* the user has set one himself */
+        return NULL; /* the user's own SASL credentials take precedence */
     }
     char *credentials = xasprintf("%s:%s", user, password);
     auth_list_add(&s->auths, "sasl", credentials);

@@ -3,8 +3,8 @@
 #define CLIENT_LOGIN_FILES_H
 
 /*
- * Reloads the credentials (auth_file=, jaas=) when their files change, so that a session survives a password
- * rotation. Not thread-safe.
+ * Reloads the credentials when the files named by auth_file= or jaas= change, so that a session
+ * survives a password rotation. The functions are not thread-safe.
  */
 #include <stdbool.h>
 #include <sys/stat.h>
@@ -12,13 +12,16 @@
 struct security;
 
 struct login_files {
-    const char *paths[2]; /* borrowed: of auth_file= and jaas=; NULL: not used */
-    struct stat read[2];  /* as they were when they were read; zeros: they were not there */
+    const char *paths[2]; /* borrowed; the paths from auth_file= and jaas=, each NULL if not set */
+    /* Each file's status at the last check; all zero if the file was missing. */
+    struct stat read[2];
 };
 
-/* Call right after the files were read into s. */
+/* Records the current status of the credential files. Call it right after the files were read into
+ * s. */
 void login_files_begin(struct login_files *f, const char *auth_file, const struct security *s);
-/* Reloads s if a file has changed. False, with s unchanged: none has, or *error is a message that the caller frees. */
+/* Reloads the credentials in s if one of their files has changed, and returns true if it did.
+ * Otherwise s is unchanged. If the reload failed, *error is a message that the caller frees. */
 bool login_files_reload(struct login_files *f, struct security *s, char **error);
 
 #endif

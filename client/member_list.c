@@ -13,7 +13,7 @@ static bool has_prefix(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Returns the length of the host at the start of "host:port", with the brackets of an IPv6 address. */
+/* Returns the length of the host part of "host:port", including the brackets of an IPv6 address. */
 static size_t host_len(const char *text)
 {
     const char *bracket = *text == '[' ? strchr(text, ']') : NULL;
@@ -41,8 +41,9 @@ static bool is_wildcard(const char *host)
     return is_one_of(host, names);
 }
 
-/* Takes "server.N=HOST:PORT:PORT[:ROLE];[[HOST:]PORT][;[HOST:]TLS-PORT]", which it changes. Returns its client address as
- * hosts_parse does, or NULL. */
+/* Parses a line of the form "server.N=HOST:PORT:PORT[:ROLE];[[HOST:]PORT][;[HOST:]TLS-PORT]", and
+ * modifies the line in doing so. Returns the member's client address as normalised by hosts_parse,
+ * or NULL if the line has no usable address. */
 static char *parse_line(char *line, const struct member_list_rules *rules)
 {
     char *equals = has_prefix(line, "server.") ? strchr(line, '=') : NULL;

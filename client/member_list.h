@@ -2,24 +2,29 @@
 #ifndef CLIENT_MEMBER_LIST_H
 #define CLIENT_MEMBER_LIST_H
 
-/* Finds the members' client addresses in the text of /zookeeper/config (quorum-protocol 1). Pure. */
+/* Extracts the client addresses of the ensemble's members from the text of /zookeeper/config
+ * (docs/dev/quorum-protocol.md, section 1). The module does no I/O. */
 #include <stdbool.h>
 #include <stddef.h>
 
 enum { MEMBER_LIST_MAX = 64 };
 
 struct member_list_rules {
-    /* Not NULL if the mount uses TLS: the port of a member whose line names no TLS port. */
+    /* If the mount uses TLS, this is the port to use for a member whose line names no TLS port.
+     * Otherwise it is NULL. */
     const char *port;
-    /* The ensemble runs on this host. Otherwise a loopback address would lead to another server, and is skipped. */
+    /* True if the ensemble runs on this host. If it does not, loopback addresses are skipped,
+     * because they would lead to the wrong server. */
     bool is_local;
 };
 
-/* Returns up to MEMBER_LIST_MAX addresses for hosts_split, or "". Lines that are malformed or have no client port are skipped.
- * The caller frees it. */
+/* Returns a comma-separated list of up to MEMBER_LIST_MAX client addresses, in the form that
+ * hosts_split takes. Lines that are malformed or have no client port are skipped, so the list may
+ * be empty. The caller frees the result. */
 char *member_list_parse(const char *text, size_t len, const struct member_list_rules *rules);
 
-/* Whether a host name or numeric address, with or without brackets and port, stands for the loopback interface. */
+/* Returns true if a host name or numeric address refers to the loopback interface. A port may
+ * follow the host, and an IPv6 address must be in brackets. */
 bool member_list_is_loopback(const char *host);
 
 #endif

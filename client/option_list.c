@@ -10,15 +10,15 @@
 #include "common/xalloc.h"
 
 enum kind {
-    FLAG,      /* bool */
-    TEXT,      /* char * */
-    AUTH_FILE, /* struct auth_list */
+    FLAG,      /* the option's field is a bool */
+    TEXT,      /* the option's field is a char * */
+    AUTH_FILE, /* the option's field is a struct auth_list */
 };
 
 struct option {
     const char *name;
     enum kind kind;
-    size_t offset; /* in struct security */
+    size_t offset; /* offset of the option's field in struct security */
 };
 
 #define AT(field) offsetof(struct security, field)

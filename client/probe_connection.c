@@ -11,7 +11,7 @@
 
 #include "client/address.h"
 
-/* 0, or what getaddrinfo(3) says. */
+/* Parses a numeric "host:port". Returns 0, or an error code of getaddrinfo(3). */
 static int parse_address(const char *address, struct addrinfo **out)
 {
     char host[ADDRESS_BYTES];

@@ -12,7 +12,7 @@ void reply_headers_reset(struct reply_headers *h)
     *h = (struct reply_headers){ .event = BUF_EMPTY };
 }
 
-/* False: no server sends that. */
+/* Decodes the buffered length prefix and reply header. Returns false if they are malformed. */
 static bool read_head(const struct reply_headers *h, int32_t *len, struct reply_header_fields *out)
 {
     struct wire w;
@@ -37,7 +37,8 @@ static void read_event(const struct reply_headers *h, struct reply_header_fields
     }
 }
 
-/* Takes count bytes, which are there. True: out has the next head. */
+/* Consumes count bytes, which all belong to one header or one body. Returns true if they complete a
+ * reply header or a watch event, which is then in *out. */
 static bool take(struct reply_headers *h, const uint8_t *data, size_t count,
                  struct reply_header_fields *out)
 {

@@ -13,7 +13,7 @@
 #include "client/address.h"
 #include "client/ticket.h"
 
-/* Of what may come before the handshake is open. */
+/* The size limit for a frame that arrives during the handshake. */
 enum { FRAME_BYTES_MAX = 1 << 17 };
 
 static int library_error;
@@ -55,7 +55,8 @@ static void shut(struct sasl_handshake *g, const char *why)
     g->error = xstrdup(why);
 }
 
-/* The server's key may have changed, so the next login needs a new ticket. */
+/* Discards the Kerberos ticket after a failed login. The server's key may have changed, so the next
+ * login needs a new ticket. */
 static void discard_ticket(const struct sasl_handshake *g)
 {
     if (!g->user) {
@@ -63,7 +64,8 @@ static void discard_ticket(const struct sasl_handshake *g)
     }
 }
 
-/* why: "", or more of it. */
+/* Fails the handshake because the server refused the login. `why` is appended to the error message,
+ * and may be empty. */
 static void refuse(struct sasl_handshake *g, const char *why)
 {
     const char *name = g->identity.name;
@@ -73,9 +75,9 @@ static void refuse(struct sasl_handshake *g, const char *why)
     g->error = xasprintf("the login%s%s is refused%s", *name ? " of " : "", name, why);
 }
 
-/* ---- requests ---------------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
-/* token: NULL if the request has none. */
+/* Queues a request for the server. token is NULL if the request carries no SASL token. */
 static void ask(struct sasl_handshake *g, int32_t op, const struct buf *token)
 {
     struct buf request = BUF_EMPTY;
@@ -97,7 +99,8 @@ static void finish_login(struct sasl_handshake *g)
     }
 }
 
-/* Gives the login what the server has said, first of all nothing, and the server what it answers. */
+/* Passes the server's token to the SASL client, and queues the client's response for the server. In
+ * the first call, the server's token is empty. */
 static void go_on(struct sasl_handshake *g, struct slice said)
 {
     struct buf token = BUF_EMPTY;
@@ -116,7 +119,8 @@ static void go_on(struct sasl_handshake *g, struct slice said)
     buf_fini(&token);
 }
 
-/* NULL, or why Kerberos has no ticket for the server, which the caller frees. */
+/* Makes sure that there is a Kerberos ticket for the server. Returns NULL on success, or an error
+ * message that the caller frees. */
 static char *get_ticket(const struct sasl_handshake *g)
 {
     if (g->may_wait) {
@@ -128,13 +132,14 @@ static char *get_ticket(const struct sasl_handshake *g)
 
 static void log_in(struct sasl_handshake *g)
 {
-    /* What all of ZooKeeper's servers are called where a password proves who one is. */
+    /* For password logins (DIGEST-MD5), every ZooKeeper server uses this service name and host
+     * name. */
     struct sasl_client_options options = { .service = "zookeeper", .host = "zk-sasl-md5" };
     char *error = library_error ? xstrdup(sasl_errstring(library_error, NULL, NULL)) : NULL;
     if (g->user) {
         size_t len = strcspn(g->user, ":");
-        g->password_len =
-            strlen(g->user) - len; /* with the colon, of which the end of the name is made */
+        /* The length includes the colon, which becomes the NUL that ends the user name. */
+        g->password_len = strlen(g->user) - len;
         options.user = g->user;
         options.password = g->user + len + (g->user[len] == ':');
         g->user[len] = '\0';
@@ -153,7 +158,7 @@ static void log_in(struct sasl_handshake *g)
     go_on(g, SLICE_NULL);
 }
 
-/* ---- answers ------------------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
 static void on_session(struct sasl_handshake *g, struct wire *w)
 {
@@ -161,13 +166,15 @@ static void on_session(struct sasl_handshake *g, struct wire *w)
     if (!connect_response_decode(w, &response)) {
         shut(g, "malformed reply during the SASL login; the peer is not a ZooKeeper server");
     } else if (response.timeout_ms <= 0) {
-        g->state = SASL_HANDSHAKE_DONE; /* the session has ended, and the reader is to know it */
+        /* The session has expired, so skip the login and pass the response on to the reader. */
+        g->state = SASL_HANDSHAKE_DONE;
     } else {
         log_in(g);
     }
 }
 
-/* A server that refuses the first token has not seen the password yet. */
+/* Returns a hint to append to the error message, or "". A server that refuses the first token has
+ * not seen the password yet, so the password cannot be the cause. */
 static const char *refusal_hint(const struct sasl_handshake *g)
 {
     if (g->user && g->last_xid == 1) {
@@ -181,7 +188,8 @@ static void on_token(struct sasl_handshake *g, const struct reply_header *header
 {
     struct slice answer = header->err == 0 ? wire_slice(w) : SLICE_NULL;
     if (header->err != 0 || !wire_ok(w) || (slice_is_null(answer) && !g->is_last)) {
-        refuse(g, refusal_hint(g)); /* a server that knows no login says null at once */
+        /* A server that has no SASL configuration replies to the first token with a null token. */
+        refuse(g, refusal_hint(g));
         return;
     }
     if (g->is_last) {
@@ -222,7 +230,7 @@ static void on_frame(struct sasl_handshake *g, struct wire *w)
     } else if (!reply_header_decode(w, &header)) {
         shut(g, "malformed reply during the SASL login; the peer is not a ZooKeeper server");
     } else if (header.xid != g->last_xid) {
-        return; /* a ping's, at most */
+        return; /* ignore an unrelated reply, which can only be the reply to a ping */
     } else if (g->state == SASL_HANDSHAKE_TOKENS) {
         on_token(g, &header, w);
     } else {
@@ -230,14 +238,16 @@ static void on_frame(struct sasl_handshake *g, struct wire *w)
     }
 }
 
-/* Lets the reader have so much of what has come. */
+/* Moves the given number of received bytes to the buffer that the connection's reader gets after
+ * the handshake. */
 static void pass(struct sasl_handshake *g, size_t bytes)
 {
     buf_append(&g->held, buf_head(&g->in), bytes);
     buf_consume(&g->in, bytes);
 }
 
-/* Works a frame off. False: there is no whole one. */
+/* Processes the next received frame. Returns false if no complete frame is buffered, or if the
+ * frame's length is invalid. */
 static bool take_frame(struct sasl_handshake *g)
 {
     struct wire w;

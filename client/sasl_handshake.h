@@ -3,13 +3,16 @@
 #define CLIENT_SASL_HANDSHAKE_H
 
 /*
- * The client's SASL handshake. It holds back the server's ConnectResponse until the login has completed, so the reader
- * (libzookeeper) sees a session that is already authenticated:
+ * Performs the client's side of the SASL login. The module holds back the server's ConnectResponse
+ * until the login has completed, so that the reader of the connection (libzookeeper) sees a session
+ * that is already authenticated:
  *
- *      ConnectResponse, held --> tokens (common/security/sasl_client.h) --> whoAmI --> done: held data is released
+ *      hold the ConnectResponse --> exchange tokens --> whoAmI --> release the held data
  *
- * A reply to something other than a ConnectRequest, after which the server closes the connection, is passed through.
- * No I/O: bytes in, bytes out. Private to connection.c.
+ * common/security/sasl_client.h produces the tokens. If the client sent something other than a
+ * ConnectRequest, the server replies and closes the connection, and that reply is passed through.
+ * The module only converts input bytes to output bytes, and does not use the socket. Only
+ * connection.c uses it.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,32 +32,37 @@ enum sasl_handshake_state {
 
 struct sasl_handshake {
     enum sasl_handshake_state state;
-    bool is_refused;                 /* failed: the server rejected the login */
+    bool is_refused; /* the handshake failed because the server rejected the login */
     const struct security *security; /* borrowed */
-    char host[256];                  /* without a port */
-    struct server_name server;       /* for Kerberos */
+    char host[256];                  /* the server's name, without a port */
+    struct server_name server;       /* the server's Kerberos principal */
     bool may_wait;
-    bool asks_identity;  /* set after sasl_handshake_init: send whoAmI after the login */
-    bool lacks_who_am_i; /* failed: the server does not implement whoAmI */
-    char *user;          /* owned and wiped; followed by the password; NULL: Kerberos */
+    /* Send whoAmI after the login; the caller sets this after sasl_handshake_init. */
+    bool asks_identity;
+    bool lacks_who_am_i; /* the handshake failed because the server does not implement whoAmI */
+    /* The user name, followed in the same allocation by the password, or NULL for a Kerberos login.
+     * The memory is owned, and is erased before it is freed. */
+    char *user;
     size_t password_len;
-    struct sasl_client *client; /* owned; NULL: the login has not begun */
-    bool is_last;               /* no token is to follow */
+    struct sasl_client *client; /* owned; NULL until the login begins */
+    bool is_last;               /* the client has produced its last token */
     int32_t last_xid;
-    struct identity identity; /* as the server reports it */
-    struct buf in;            /* received, not yet parsed */
-    struct buf held; /* for the reader, once the handshake is done; the caller consumes it */
-    struct buf out;  /* for the server; the caller consumes it */
-    char *error;     /* owned: the cause of the failure, or NULL */
+    struct identity identity; /* the configured identity, updated from the reply to whoAmI */
+    struct buf in;            /* received data that has not been parsed yet */
+    /* Received data that is held back until the handshake is done. The caller then consumes it. */
+    struct buf held;
+    struct buf out; /* data that the caller must consume and send to the server */
+    char *error;    /* owned; the cause of the failure, or NULL */
 };
 
-/* s is borrowed for the handshake's life. may_wait: Kerberos may be asked for a ticket. */
+/* Initialises a handshake, which borrows s for its lifetime. If may_wait is true, the login may
+ * block while it requests a Kerberos ticket. */
 void sasl_handshake_init(struct sasl_handshake *g, const struct security *s, const char *host,
                          bool may_wait);
 void sasl_handshake_fini(struct sasl_handshake *g);
-/* Takes what the server has sent. */
+/* Processes data that was received from the server. */
 void sasl_handshake_receive(struct sasl_handshake *g, const void *data, size_t len);
-/* The server has ended the connection. */
+/* Handles the end of the stream. Call it when the server has closed the connection. */
 void sasl_handshake_end(struct sasl_handshake *g);
 
 #endif

@@ -12,13 +12,15 @@
 #include "common/xalloc.h"
 #include "client/ticket.h"
 
-/* Returns the first CA bundle that exists, or else Debian's path for the message. */
+/* Returns the path of the first CA bundle that exists. If none exists, it returns Debian's path, so
+ * that the error message can name a file. */
 static char *system_ca(void)
 {
     static char bundles[][64] = {
-        "/etc/ssl/certs/ca-certificates.crt",                /* Debian */
-        "/etc/pki/tls/certs/ca-bundle.crt",                  /* Red Hat */
-        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora without that link */
+        "/etc/ssl/certs/ca-certificates.crt", /* Debian */
+        "/etc/pki/tls/certs/ca-bundle.crt",   /* Red Hat */
+        /* Fedora, if it lacks the link at Red Hat's path. */
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
     };
     for (size_t i = 0; i < sizeof(bundles) / sizeof(bundles[0]); i++) {
         if (access(bundles[i], F_OK) == 0) {
@@ -28,11 +30,11 @@ static char *system_ca(void)
     return bundles[0];
 }
 
-/* ---- the texts ------------------------------------------------------------------------------- */
+/* ---- copying and freeing the strings --------------------------------------------------------- */
 
 enum { TEXTS_MAX = 20 };
 
-/* Each of them; returns how many. */
+/* Fills texts with a pointer to each string field of s, and returns the number of fields. */
 static size_t list_texts(struct security *s, char **texts[TEXTS_MAX])
 {
     struct tls_store_options *key = &s->files.key_store;
@@ -87,9 +89,10 @@ void security_copy(struct security *to, const struct security *from)
     auth_list_copy(&to->auths, &from->auths);
 }
 
-/* ---- the files ------------------------------------------------------------------------------- */
+/* ---- the TLS files --------------------------------------------------------------------------- */
 
-/* Sets what the user has left out; nothing new is owned. */
+/* Gives the store the common password file if the store has no password of its own. The path is
+ * borrowed, not copied. */
 static void complete_store(struct tls_store_options *store, char *password_file)
 {
     if (!store->password_path && !store->password) {
@@ -126,7 +129,8 @@ char *security_reload_tls(const struct security *s, struct tls_context **current
 
 /* ---- the login ------------------------------------------------------------------------------- */
 
-/* Libraries keep copies of passwords where they like, so nothing is dumped at all. */
+/* Libraries keep their own copies of passwords in unknown places, so core dumps are disabled for
+ * the whole process. */
 int security_begin(struct security *s, char **error)
 {
     if (s->auths.count > 0 || s->keytab || s->files.key_store.location) {

@@ -79,7 +79,8 @@ struct pollfd sync_session_flush(struct sync_session *s)
 bool sync_session_receive(struct sync_session *s)
 {
     ssize_t got;
-    do { /* poll does not see what the connection has buffered */
+    /* Read until the connection's own buffer is empty, because poll cannot see buffered data. */
+    do {
         got = connection_recv(s->connection, buf_reserve(&s->in, READ_BYTES), READ_BYTES, 0);
         if (got > 0) {
             s->in.len += (size_t)got;
@@ -97,7 +98,8 @@ bool sync_session_receive(struct sync_session *s)
     return sync_session_abort(s, *detail ? detail : cause);
 }
 
-/* Discards the previous frame. False: the next one is incomplete, or the session is lost. */
+/* Discards the previous frame and gets the next frame from the input buffer. Returns false if that
+ * frame is incomplete, or if the session is lost. */
 static bool next_frame(struct sync_session *s, struct slice *frame)
 {
     buf_consume(&s->in, s->frame_bytes);
@@ -138,7 +140,8 @@ bool sync_session_process_events(struct sync_session *s)
 
 /* ---- blocking calls -------------------------------------------------------------------------- */
 
-/* Sends what is queued, waits for the socket and reads. False: the session is lost. */
+/* Sends the queued requests, waits until the socket is ready, and reads from it. Returns false if
+ * the session is lost. */
 static bool transfer(struct sync_session *s)
 {
     if (!sync_session_is_open(s)) {

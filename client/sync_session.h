@@ -3,11 +3,13 @@
 #define CLIENT_SYNC_SESSION_H
 
 /*
- * A small synchronous ZooKeeper session without libzookeeper, over one connection (connection.h adds TLS and SASL). It
- * serves the mount's probes, `zkserver verify`, and the requests of zkcli that libzookeeper cannot send.
+ * A small synchronous ZooKeeper client that does not use libzookeeper. It runs one session over one
+ * connection, to which connection.h adds TLS and SASL. It serves the mount's probes of single
+ * servers, `zkserver verify`, and those requests of zkcli that libzookeeper cannot send.
  *
- * It does not reconnect: a timeout, a signal during a wait or a protocol error closes it and sets error. It may then be
- * opened again, as a new session. One thread at a time.
+ * The client does not reconnect. A timeout, a signal during a wait or a protocol error closes the
+ * connection and sets the error field. The caller may then open a new session. Only one thread at a
+ * time may use a session.
  */
 #include <poll.h>
 #include <stdbool.h>
@@ -19,15 +21,16 @@
 
 struct sync_session_settings {
     int32_t session_timeout_ms;
-    int reply_timeout_ms; /* how long a blocking call tolerates silence */
+    int reply_timeout_ms; /* how long a blocking call waits while the server sends nothing */
     int32_t frame_bytes_max;
     bool allows_read_only;
-    /* Receives watch events; may be NULL. type: enum watch_event_type. path is valid during the call. */
+    /* Called for each watch event; may be NULL. type is an enum watch_event_type, and path is valid
+     * only during the call. */
     void (*on_event)(void *arg, int32_t type, struct slice path, int64_t zxid);
     void *arg;
 };
 
-/* What the server has explicitly rejected in the handshake. */
+/* Says what the server explicitly rejected during the handshake, if anything. */
 enum sync_session_refusal {
     SYNC_SESSION_REFUSED_NOTHING,
     SYNC_SESSION_REFUSED_SESSION,
@@ -36,19 +39,21 @@ enum sync_session_refusal {
 
 struct sync_session {
     struct sync_session_settings settings;
-    int fd;                        /* owned; -1: closed */
+    int fd;                        /* owned; -1 when closed */
     struct connection *connection; /* owned */
     struct buf in;
     struct buf out;
-    size_t frame_bytes; /* at the head of in, into which the last reply still points */
+    /* The size of the frame at the head of the input buffer. The last reply still points into that
+     * frame. */
+    size_t frame_bytes;
     int32_t last_xid;
-    int64_t sent_ms;     /* monotonic */
-    int64_t received_ms; /* monotonic */
+    int64_t sent_ms;     /* monotonic time of the last send */
+    int64_t received_ms; /* monotonic time at which data last arrived */
     enum sync_session_refusal refusal;
-    char *error;         /* owned; why the session was lost, or NULL */
+    char *error; /* owned; why the session was lost, or NULL */
 };
 
-/* Returned in place of an enum zk_err. */
+/* The result of a call when the session is lost. It is returned in place of an enum zk_err. */
 enum { SYNC_SESSION_LOST = 1 };
 
 void sync_session_init(struct sync_session *s, const struct sync_session_settings *settings);
@@ -62,14 +67,17 @@ static inline bool sync_session_is_open(const struct sync_session *s)
 
 /* ---- blocking calls -------------------------------------------------------------------------- */
 
-/* Takes over fd, a connected socket, and performs the handshake. What plan points to is borrowed. */
+/* Opens a new session on fd, a connected socket, and takes ownership of fd. Everything that plan
+ * points to is borrowed. Returns true on success. */
 bool sync_session_open(struct sync_session *s, int fd, const struct connection_plan *plan);
-/* The same for an existing session, which the server takes from its other connection. sync_session_abort leaves it alive. */
+/* Works like sync_session_open, but resumes an existing session, which the server detaches from its
+ * previous connection. Use sync_session_abort to disconnect without ending that session. */
 bool sync_session_resume(struct sync_session *s, int fd, const struct connection_plan *plan,
                          int64_t session_id, struct slice passwd);
-/* Ends the session on the server and disconnects. Does nothing if it is closed. */
+/* Ends the session on the server and disconnects. Does nothing if the session is already closed. */
 void sync_session_close(struct sync_session *s);
-/* Disconnects and leaves the session to expire. cause, unless NULL, is copied to error. Returns false. */
+/* Disconnects without ending the session, which is left to expire. If cause is not NULL and no
+ * error is recorded yet, cause is copied to s->error. Always returns false. */
 bool sync_session_abort(struct sync_session *s, const char *cause);
 
 struct sync_reply {
@@ -77,29 +85,35 @@ struct sync_reply {
     struct wire body; /* valid until the next call on the session */
 };
 
-/* Sends a request, whose body may be NULL, and waits for its reply. An enum zk_err, or SYNC_SESSION_LOST. */
+/* Sends a request and waits for its reply. body may be NULL. Returns an enum zk_err, or
+ * SYNC_SESSION_LOST. */
 int sync_session_call(struct sync_session *s, int32_t op, const struct buf *body,
                       struct sync_reply *reply);
-/* The same for addauth. */
+/* Sends an addauth request and waits for its reply. Returns an enum zk_err, or
+ * SYNC_SESSION_LOST. */
 int sync_session_auth(struct sync_session *s, const char *scheme, const char *credentials);
-/* The same for a request of sync_session_queue. Discards the replies to earlier ones. */
+/* Waits for the reply to a request that sync_session_queue has queued, and discards the replies to
+ * earlier requests. Returns an enum zk_err, or SYNC_SESSION_LOST. */
 int sync_session_await(struct sync_session *s, int32_t xid, struct sync_reply *reply);
 
-/* ---- non-blocking calls, on an open session --------------------------------------------------- */
+/* ---- non-blocking calls, on an open session -------------------------------------------------- */
 
-/* Delivers the watch events that have arrived and pings if necessary. Call it when fd is readable, and every few
- * seconds. False: the session is lost. */
+/* Delivers the watch events that have arrived, and sends a ping if necessary. Call it when s->fd is
+ * readable, and also every few seconds. Returns false if the session is lost. */
 bool sync_session_process_events(struct sync_session *s);
 
-/* For pipelining. Queues a request and returns its xid. */
+/* Queues a request without waiting for its reply, so that requests can be pipelined. Returns the
+ * request's xid. */
 int32_t sync_session_queue(struct sync_session *s, int32_t op, const struct buf *body);
 /* Queues a ping if nothing has been sent for some seconds. */
 void sync_session_keep_alive(struct sync_session *s);
-/* Sends as much of the queue as fits, and returns what to poll for. Errors show up in sync_session_receive. */
+/* Sends as many queued requests as the socket accepts, and returns the descriptor and events to
+ * poll for. The next sync_session_receive reports any error. */
 struct pollfd sync_session_flush(struct sync_session *s);
-/* Reads what has arrived. False: the session is lost. */
+/* Reads the data that has arrived on the socket. Returns false if the session is lost. */
 bool sync_session_receive(struct sync_session *s);
-/* Takes the next reply that has been read, which may be to a ping. False: there is none, or the session is lost. */
+/* Gets the next buffered reply, which may be the reply to a ping. Returns false if no complete
+ * reply is buffered, or if the session is lost. */
 bool sync_session_next_reply(struct sync_session *s, struct sync_reply *reply);
 
 #endif

@@ -9,7 +9,7 @@
 #include "common/xalloc.h"
 #include "client/security.h"
 
-/* krb5 frees nothing by itself. */
+/* Groups the krb5 objects that close_tickets must free, because krb5 frees nothing by itself. */
 struct tickets {
     krb5_context context;
     krb5_principal client;
@@ -21,7 +21,8 @@ static void close_tickets(struct tickets *t)
     krb5_free_context(t->context);
 }
 
-/* Closes them, too. NULL if there is no error. */
+/* Frees the krb5 objects in t. Returns a message for err, which the caller frees, or NULL if err is
+ * 0. */
 static char *describe(struct tickets *t, krb5_error_code err)
 {
     char *error = NULL;
@@ -34,9 +35,9 @@ static char *describe(struct tickets *t, krb5_error_code err)
     return error;
 }
 
-/* ---- who we are -------------------------------------------------------------------------------------- */
+/* ---- the client's principal ------------------------------------------------------------------ */
 
-/* The first that the key tab has a key of. */
+/* Sets t->client to the principal of the first entry in the keytab. */
 static krb5_error_code read_first(struct tickets *t, const char *file)
 {
     krb5_keytab keytab;
@@ -59,7 +60,8 @@ static krb5_error_code read_first(struct tickets *t, const char *file)
     return err;
 }
 
-/* With its realm, as the servers will have it. */
+/* Sets s->principal to the full principal name including the realm, which is how the servers will
+ * see it. */
 static krb5_error_code complete_principal(struct tickets *t, struct security *s)
 {
     char *name;
@@ -89,9 +91,10 @@ char *ticket_begin(struct security *s)
     return describe(&t, err ? err : complete_principal(&t, s));
 }
 
-/* ---- for a server ---------------------------------------------------------------------------- */
+/* ---- tickets for a server -------------------------------------------------------------------- */
 
-/* The result borrows from s and server. */
+/* Returns the Kerberos login parameters for the server on the given host. The result borrows
+ * strings from s and *server. */
 static struct kerberos_login login_at(const struct security *s, const char *host,
                                       struct server_name *server)
 {

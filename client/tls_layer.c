@@ -14,16 +14,17 @@
 #include "client/address.h"
 #include "client/security.h"
 
-/* Encrypted bytes that may wait for the socket, and those of one recv. */
+/* BACKLOG_BYTES limits the encrypted output that may wait for the socket. WIRE_BYTES limits the
+ * encrypted input that one recv reads. */
 enum { BACKLOG_BYTES = 1 << 16, WIRE_BYTES = TLS_LAYER_BYTES_MIN - TLS_RECORD_BYTES };
 
 struct tls_layer {
     int fd;
     struct tls *tls;                 /* owned */
     const struct security *security; /* borrowed */
-    bool is_ended;                   /* the socket has nothing more */
-    bool is_believed;                /* hands are shaken, and the server's certificate is good */
-    char refusal[CERTIFICATE_REFUSAL_BYTES]; /* "": it was not revoked */
+    bool is_ended;                   /* the socket has reached end of file */
+    bool is_believed; /* the handshake is complete, and the server's certificate was accepted */
+    char refusal[CERTIFICATE_REFUSAL_BYTES]; /* why the revocation check failed, or "" */
 };
 
 struct tls_layer *tls_layer_new(int fd, struct tls_context *context, const char *host,
@@ -41,7 +42,8 @@ struct tls_layer *tls_layer_new(int fd, struct tls_context *context, const char 
     return s;
 }
 
-/* Sends what is encrypted, as far as there is room. A broken connection shows to who reads. */
+/* Sends as much encrypted output as the socket accepts. If the connection is broken, the socket is
+ * shut down, so that the next read reports the failure. */
 static void flush(struct tls_layer *s)
 {
     struct buf *out = &s->tls->out;
@@ -80,7 +82,8 @@ bool tls_layer_send(struct tls_layer *s, const void *data, size_t len)
     return true;
 }
 
-/* Asks the authorities, if the user wants that. */
+/* Checks the server's certificate chain for revocation, by CRL or OCSP. Returns true if every
+ * checked certificate is good. */
 static bool is_good(struct tls_layer *s)
 {
     static const atomic_bool is_stopping = false;
@@ -97,7 +100,8 @@ static bool is_good(struct tls_layer *s)
     return ok;
 }
 
-/* Once hands are shaken, and before the server gets a word. */
+/* Decides whether to trust the server, and checks for revocation if the settings require it. This
+ * runs after the handshake, and before any application data is sent. */
 static bool believe(struct tls_layer *s)
 {
     const struct tls_options *o = &s->security->files;
@@ -116,7 +120,7 @@ ssize_t tls_layer_recv(struct tls_layer *s, uint8_t *plain, size_t size, int fla
     }
     *is_drained = (size_t)len < sizeof(wire);
     ssize_t got = tls_receive(s->tls, wire, (size_t)len, plain, size);
-    flush(s); /* what belongs to the handshake */
+    flush(s); /* send any handshake messages that the input has produced */
     if (got >= 0 && s->tls->is_open && !s->is_believed && !believe(s)) {
         got = -1;
     }

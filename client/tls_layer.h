@@ -3,8 +3,9 @@
 #define CLIENT_TLS_LAYER_H
 
 /*
- * Client-side TLS between a connection and its socket. Output is held until the handshake completes, so no application
- * data reaches a server whose certificate is untrusted or does not match its host name. Private to connection.c.
+ * Adds client-side TLS between a connection and its socket. No output is accepted until the
+ * handshake completes, so no application data reaches a server whose certificate is untrusted or
+ * does not match its host name. Only connection.c uses this module.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,24 +17,29 @@
 struct tls_layer;
 struct security;
 
-/* host: "zk1:2281", which the server's certificate must match unless s->any_name. s is borrowed. If it enables
- * revocation checking, the reading thread blocks once for the CRL or OCSP request. */
+/* Creates the TLS layer for a socket. host is a name such as "zk1:2281", which the server's
+ * certificate must match unless s->any_name is set. The settings s are borrowed. If they enable
+ * revocation checking, the reading thread blocks once for the CRL or OCSP requests. */
 struct tls_layer *tls_layer_new(int fd, struct tls_context *context, const char *host,
                                 const struct security *s);
-/* NULL is fine. The socket stays open. */
+/* Frees the TLS layer, which may be NULL. The socket stays open. */
 void tls_layer_free(struct tls_layer *s);
 
-/* Accepts all of data, or nothing while the buffer is full or the handshake is in progress. */
+/* Accepts either all of data or none of it, and returns true if it accepted the data. It accepts
+ * nothing while the output buffer is full or the handshake is in progress. */
 bool tls_layer_send(struct tls_layer *s, const void *data, size_t len);
-/* Reads the socket once. Returns as recv does, but 0 means no plaintext yet, unless tls_layer_is_ended. *is_drained:
- * the socket had no more. size is at least TLS_LAYER_BYTES_MIN. */
+/* The minimum size of the buffer that is passed to tls_layer_recv. */
 enum { TLS_LAYER_BYTES_MIN = 1 << 16 };
+/* Reads from the socket once and decrypts the data. Returns what recv(2) would, except that 0 means
+ * "no plaintext yet" unless tls_layer_is_ended returns true. Sets *is_drained if the read emptied
+ * the socket. size must be at least TLS_LAYER_BYTES_MIN. */
 ssize_t tls_layer_recv(struct tls_layer *s, uint8_t *plain, size_t size, int flags,
                        bool *is_drained);
 bool tls_layer_is_ended(const struct tls_layer *s);
-/* Whether output waits for POLLOUT; more_waits: the caller has data that was not accepted. */
+/* Returns true if output is waiting for the socket to become writable (POLLOUT). more_waits says
+ * that the caller has data that tls_layer_send did not accept. */
 bool tls_layer_wants_room(const struct tls_layer *s, bool more_waits);
-/* The error message; "": none. */
+/* Returns the error message, or "" if there is no error. */
 const char *tls_layer_error(const struct tls_layer *s);
 
 #endif
