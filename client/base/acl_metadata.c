@@ -13,7 +13,8 @@ bool acl_entry_is_metadata(const struct ACL *entry)
     return metadata_is_entry(entry->id.scheme, entry->id.id);
 }
 
-/* Returns the next entry of that part from index *at on, or NULL. */
+/* Returns the next metadata entry (if is_metadata) or the next permission entry (otherwise), or
+ * NULL at the end of the ACL. The search starts at index *at and advances it. */
 static const struct ACL *next_entry(const struct ACL_vector *acl, bool is_metadata, int *at)
 {
     while (acl && *at < acl->count) {

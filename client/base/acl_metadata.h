@@ -3,8 +3,10 @@
 #define CLIENT_BASE_ACL_METADATA_H
 
 /*
- * Separates the two parts of an ACL: its grants, and its metadata entry (common/proto/metadata.h). Entries that do not parse
- * are copied unchanged. Pure.
+ * Splits and combines the two parts of a znode's ACL: the entries that grant permissions (the
+ * grants), and the entry that stores POSIX metadata such as the file mode
+ * (common/proto/metadata.h). Entries that cannot be parsed are copied unchanged. The module does no
+ * I/O.
  */
 #include <stdbool.h>
 
@@ -14,19 +16,23 @@
 
 bool acl_entry_is_metadata(const struct ACL *entry);
 
-/* Returns the ACL's metadata, which is invalid if it has several entries. */
+/* Returns the POSIX metadata that the ACL stores. The result is METADATA_INVALID if the ACL has
+ * more than one metadata entry. */
 struct metadata acl_metadata(const struct ACL_vector *acl);
 
-/* Whether both have the same grants in the same order. */
+/* Returns true if the two ACLs have the same entries in the same order, apart from their metadata
+ * entries. */
 bool acl_has_same_grants(const struct ACL_vector *a, const struct ACL_vector *b);
-/* Whether both have the same metadata entries, masked or not. */
+/* Returns true if the two ACLs have the same metadata entries. The part of an id after the colon is
+ * ignored, because a server may mask it. */
 bool acl_has_same_metadata(const struct ACL_vector *a, const struct ACL_vector *b);
 
-/* Replaces *out, which may be one of the arguments, by the grants of one ACL and the metadata of another; NULL has none.
- * Returns 0, or -ENOMEM and changes nothing. */
+/* Replaces *out with an ACL that has the permission entries of `grants` and the metadata entries of
+ * `metadata`. If `metadata` is NULL, the result has no metadata. out may point to one of the
+ * inputs. Returns 0, or returns -ENOMEM and leaves *out unchanged. */
 int acl_combine(const struct ACL_vector *grants, const struct ACL_vector *metadata,
                 struct ACL_vector *out);
-/* Does the same with valid metadata. */
+/* Works like acl_combine, but builds the metadata entry from m, which must be valid. */
 int acl_with_metadata(const struct ACL_vector *grants, const struct metadata *m,
                       struct ACL_vector *out);
 

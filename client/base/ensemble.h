@@ -3,7 +3,8 @@
 #define CLIENT_BASE_ENSEMBLE_H
 
 /*
- * Types shared by the mount's core and client/zkc: results, the steps of a multi, and the session state.
+ * Declares the types that the mount's core shares with its ZooKeeper client (client/zkc): the
+ * results of requests, the operations of a multi request, and the state of the session.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,77 +12,99 @@
 #include <zookeeper/zookeeper.h>
 
 enum zkc_event {
-    ZKC_CONNECTED,    /* the same session as before */
-    ZKC_NEW_SESSION,  /* connected, and there are no watches yet */
-    ZKC_DISCONNECTED, /* requests are parked from now on */
-    ZKC_DOUBTFUL,     /* without a server for so long that the session may have been ended */
-    ZKC_WENT_OFFLINE, /* the session timeout has passed without a server: ZKC_OFFLINE from now on */
-    ZKC_EXPIRED,      /* the session and its ephemerals are gone; a new one is being opened */
+    ZKC_CONNECTED,    /* reconnected, with the same session as before */
+    ZKC_NEW_SESSION,  /* connected, and no watches are set yet */
+    ZKC_DISCONNECTED, /* the connection was lost; requests are queued from now on */
+    ZKC_DOUBTFUL, /* no server has been reachable for so long that the session may have expired */
+    /* No server has been reachable for a whole session timeout. Requests fail with ZKC_OFFLINE from
+     * now on. */
+    ZKC_WENT_OFFLINE,
+    /* The session and its ephemeral znodes are gone, and a new session is being opened. */
+    ZKC_EXPIRED,
 };
 
-/* The session at one moment. */
+/* A snapshot of the session's state. */
 struct zkc_state {
     bool is_connected;
-    /* Connected to a server that is cut off from the quorum, which the ro_ok option allows. */
+    /* True if the connected server is cut off from the quorum, which the ro_ok option allows. */
     bool is_read_only;
-    bool is_offline; /* the session timeout has passed without a server */
-    bool is_cached;  /* not connected, and the disk cache serves reads; zkc leaves it false */
-    /* The daemon or its host stood still for so long that the session may have ended, and no server has said since whether it
-     * has. What is asked of the ensemble now is answered after that. */
+    bool is_offline; /* no server has been reachable for a whole session timeout */
+    /* True if there is no connection and the disk cache serves reads. The ZooKeeper client (zkc)
+     * never sets this field itself. */
+    bool is_cached;
+    /* True if the daemon was stopped, or its host suspended, for so long that the session may have
+     * expired, and no server has confirmed or denied that yet. A request that is made now gets its
+     * reply only after the session's fate is known. */
     bool is_uncertain;
-    bool refuses_metadata; /* the servers reject the ACL that new files get with the option posix */
+    bool refuses_metadata; /* the servers reject the ACL that `-o posix` gives to new files */
     bool is_3_4;           /* the server is ZooKeeper 3.4, which has no containers and no TTLs */
-    bool has_met_3_4;      /* this server or an earlier one, so another member may still be */
-    int64_t id;            /* of the session that is, or was last, connected */
-    int timeout_ms;        /* of that session, as negotiated */
-    int64_t lost_ms; /* monotonic time since which there has been no connection, if there is none */
-    /* All changes up to this one have been told by the connection that there is, or was last. */
+    /* True if this server or an earlier one ran ZooKeeper 3.4, so other members may still run
+     * it. */
+    bool has_met_3_4;
+    int64_t id;      /* ID of the current session, or of the last connected one */
+    int timeout_ms;  /* the negotiated session timeout */
+    int64_t lost_ms; /* while disconnected, the monotonic time at which the connection was lost */
+    /* The current connection, or the last one if there is none, has delivered the watch events for
+     * all changes up to this zxid. */
     int64_t heard_zxid;
 };
 
 struct zkc_result {
-    int rc; /* ZOK or what failed; see ZKC_OFFLINE in errno_map.h */
-    /* The znode has no children, and a watch tells of the first one, as if zkc_children had left it. */
+    int rc; /* ZOK or an error code, which may be ZKC_OFFLINE (errno_map.h) */
+    /* True if the znode has no children and a child watch will report the first child, as if
+     * zkc_children had set that watch. */
     bool has_no_children;
-    /* The read has left no watch at the server, because a recursive one covers the path. */
+    /* True if the read set no watch on the server, because a recursive watch already covers the
+     * path. */
     bool is_covered;
-    const struct Stat *stat;           /* NULL unless the answer has one */
-    const char *value;                 /* zkc_get; NULL is null data */
+    const struct Stat *stat;           /* NULL unless the reply contains a Stat */
+    const char *value;                 /* the data from zkc_get; NULL for null data */
     int value_len;                     /* -1 for null data */
-    const struct String_vector *names; /* zkc_children */
-    const struct ACL_vector *acl;      /* zkc_get_acl */
-    const char *name;                  /* zkc_create: the path that was made */
-    /* zkc_multi: one for each step; a create's value is its path. */
+    const struct String_vector *names; /* the children from zkc_children */
+    const struct ACL_vector *acl;      /* the ACL from zkc_get_acl */
+    const char *name;                  /* the path that zkc_create created */
+    /* The results of zkc_multi, one for each step. The value of a create is the path that it
+     * created. */
     const struct zoo_op_result *results;
 };
 
-/* Takes an answer. Everything in result is valid during the call only. */
+/* A callback that receives the result of a request. Everything in result is valid only during the
+ * call. */
 typedef void (*zkc_done_fn)(void *arg, const struct zkc_result *result);
 
-/* Takes the end of a timer. is_due is false if the session was closed before its time. */
+/* A callback that runs when a timer ends. is_due is false if the session was closed before the
+ * timer expired. */
 typedef void (*zkc_after_fn)(void *arg, bool is_due);
 
-/* Flags of a read. */
+/* Flags for read requests. */
 enum {
-    ZKC_WATCH = 1,   /* leave a watch */
-    ZKC_PATIENT = 2, /* no deadline: for what the cache needs, not for a waiting process */
-    ZKC_MANY = 4,    /* one of many that are called one after the other: they are sent together */
-    /* Leave a child watch at the server, even under a recursive watch. An exists sets it first, so its event may precede the
-     * reply, and a missing znode causes a delete event. ZBADARGUMENTS: the exists could not set it. */
+    ZKC_WATCH = 1, /* set a watch */
+    /* The read has no deadline. This is for reads that the cache needs, and not for reads that a
+     * process waits for. */
+    ZKC_PATIENT = 2,
+    ZKC_MANY = 4, /* the read is one of many consecutive reads, which are sent together */
+    /* Sets a child watch on the server, even if a recursive watch covers the path. For an exists
+     * request the watch is set first, so a watch event may arrive before the reply, and a missing
+     * znode causes a delete event. The exists request fails with ZBADARGUMENTS if the watch could
+     * not be set. */
     ZKC_CHILD_WATCH = 8,
-    /* For the mount's disk cache; zkc ignores them. */
-    ZKC_CACHED = 16,         /* the copy may reply while there is no server */
-    ZKC_CACHED_ABSENCE = 32, /* it may also reply ZNONODE */
-    ZKC_NO_CHROOT = 64,      /* the path of a get without a watch is the server's */
+    /* The next two flags are for the mount's disk cache, and the ZooKeeper client (zkc) ignores
+     * them. */
+    ZKC_CACHED = 16,         /* the disk cache may reply while no server is reachable */
+    ZKC_CACHED_ABSENCE = 32, /* the disk cache may also reply with ZNONODE */
+    ZKC_NO_CHROOT = 64, /* do not prepend the chroot to the path; only for a get without a watch */
 };
 
-/* Session ids are negative if their server's id is 128 or more. A server that reveals containers marks them with INT64_MIN. */
+/* Returns true if the znode is ephemeral. The owner's session ID is negative if its server's ID is
+ * 128 or more, so the sign cannot be used. INT64_MIN is excluded because some servers mark
+ * container znodes with that owner. */
 static inline bool stat_is_ephemeral(const struct Stat *stat)
 {
     return stat->ephemeralOwner != 0 && stat->ephemeralOwner != INT64_MIN;
 }
 
-/* False for the result of some creates on ZooKeeper 3.4. Every read of the znode has its times. */
+/* Returns true if the Stat includes ctime and mtime. The times are missing from the result of some
+ * creates on ZooKeeper 3.4, but any read of the znode returns them. */
 static inline bool stat_has_times(const struct Stat *stat)
 {
     return stat->ctime != 0 || stat->mtime != 0 || stat->czxid == 0;
@@ -89,16 +112,18 @@ static inline bool stat_has_times(const struct Stat *stat)
 
 enum zkc_step_type { ZKC_STEP_CHECK, ZKC_STEP_CREATE, ZKC_STEP_SET, ZKC_STEP_DELETE };
 
-/* One step of a multi. */
+/* One operation of a multi request. */
 struct zkc_step {
     enum zkc_step_type type;
     const char *path;
-    const void *data; /* NULL with len -1: null data */
+    const void *data; /* NULL, together with a len of -1, stands for null data */
     int len;
-    int version;                  /* -1: any */
-    int mode;                     /* of a create: 0 or ZOO_EPHEMERAL ... */
-    const struct ACL_vector *acl; /* of a create; NULL: that of new znodes */
-    bool is_lease; /* the only step: it confirms a lock, whose holder has a deadline */
+    int version;                  /* the expected version, or -1 for any */
+    int mode;                     /* the flags of a create, such as 0 or ZOO_EPHEMERAL */
+    const struct ACL_vector *acl; /* the ACL of a create, or NULL for the default ACL */
+    /* True if this step confirms that a lock is still held, so the lock's holder needs the reply by
+     * a deadline. It must be the only step of its multi. */
+    bool is_lease;
 };
 
 #endif

@@ -11,10 +11,10 @@
 #include "common/proto/zk_err.h"
 #include "common/xalloc.h"
 
-/* A request has three lists of paths: data, exist and child watches. */
+/* A setWatches request has three lists of paths, for data, exist and child watches. */
 enum { KINDS = 3 };
 
-/* The length prefix, xid, type, zxid and three counts. */
+/* The size of a request without paths: the length prefix, xid, type, zxid and three counts. */
 enum { EMPTY_PACKET_BYTES = 32 };
 
 struct packet {
@@ -46,7 +46,8 @@ void watch_restore_reset(struct watch_restore *r)
     }
 }
 
-/* Moves the paths of one request from the front of left to taken. False: there were none. */
+/* Moves as many paths as fit in one request from the front of `left` to `taken`. Returns false if
+ * no paths were left. */
 static bool take_paths(struct String_vector left[KINDS], size_t bytes_max,
                        struct String_vector taken[KINDS])
 {
@@ -120,7 +121,7 @@ bool watch_restore_on_reply(struct watch_restore *r, int32_t err)
 {
     struct list *link = list_pop_front(&r->in_flight);
     if (!link) {
-        return false; /* a reply without a request */
+        return false; /* no request was waiting for this reply */
     }
     r->in_flight_count--;
     if (err != ZK_OK) {

@@ -3,15 +3,17 @@
 #define CLIENT_BASE_WATCH_RESTORE_H
 
 /*
- * Restores a session's watches on a new connection, in setWatches requests of a bounded size:
+ * Restores a session's watches on a new connection, by splitting them into setWatches requests of
+ * bounded size. Each request passes through these states:
  *
  *      unsent -- watch_restore_note_sent --> in flight -- watch_restore_on_reply --> done
  *         ^                                      |
  *         +------------- throttled --------------+
  *
- * All requests name the same zxid, and the server fires each watch that has missed a later change. The caller sends no
- * other request until watch_restore_is_done. A reply to one could show a change whose predecessors have not been
- * reported, and it would advance the zxid that the next connection starts from. Pure.
+ * All requests carry the same zxid, and the server fires each watch whose znode has changed since
+ * that zxid. The caller must send no other request until watch_restore_is_done returns true. The
+ * reply to another request could show a change before earlier changes have been reported, and it
+ * would advance the zxid that the next connection starts from. The module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,34 +24,39 @@
 
 struct SetWatches;
 
-/* The xid of every setWatches request. */
+/* The xid that every setWatches request carries. */
 enum { WATCH_RESTORE_XID = -8 };
 
 struct watch_restore_limits {
-    size_t packet_bytes; /* of a request; one that has a single path may be larger */
-    size_t window;       /* requests in flight */
+    /* The maximum size of a request, which a request with a single path may exceed. */
+    size_t packet_bytes;
+    size_t window; /* the maximum number of requests in flight */
 };
 
 struct watch_restore {
     struct watch_restore_limits limits;
     struct list unsent;
-    struct list in_flight; /* in the order of their replies */
+    struct list in_flight; /* sent requests, in the order in which their replies will arrive */
     size_t in_flight_count;
-    size_t window; /* halved by a throttled request, and increased by an accepted one */
+    /* The current limit on requests in flight. It is halved when the server throttles a request,
+     * and grows by one when the server accepts a request. */
+    size_t window;
 };
 
 void watch_restore_init(struct watch_restore *r, const struct watch_restore_limits *limits);
 /* Frees the remaining requests. Call it when the connection ends. */
 void watch_restore_reset(struct watch_restore *r);
 
-/* Copies the watches into requests. The first counts as sent: watches is cut down to its paths, and the caller sends
- * that. No restore may be in progress. */
+/* Starts a restore by splitting the watches into requests. The caller sends the first request
+ * itself: this function trims *watches to the paths of that request, and counts it as sent. No
+ * other restore may be in progress. */
 void watch_restore_begin(struct watch_restore *r, struct SetWatches *watches);
-/* The next request, with its length prefix. NULL: there is none, or the window is full. */
+/* Returns the next request to send, including its length prefix. Returns NULL if no request is
+ * left, or if too many are in flight. */
 const struct buf *watch_restore_peek(const struct watch_restore *r);
 void watch_restore_note_sent(struct watch_restore *r);
-/* Takes the error code of the next reply. False: the server has rejected the request, and the restore cannot finish on
- * this connection. */
+/* Handles the error code of the next setWatches reply. Returns false if the server rejected the
+ * request, in which case the restore cannot finish on this connection. */
 bool watch_restore_on_reply(struct watch_restore *r, int32_t err);
 
 static inline bool watch_restore_is_done(const struct watch_restore *r)
