@@ -16,7 +16,7 @@
 #include "common/proto/pin_path.h"
 #include "common/xalloc.h"
 
-/* Mounts of every release hide the names that begin with ".zklock.". */
+/* The pins' names begin with ".zklock." because mounts of every release hide such names. */
 #define NAME_PREFIX PIN_ROOT "/.zklock.acl1-"
 
 enum { NAME_HASH_BYTES = 16, READ_ACLS_MAX = 256 };
@@ -28,18 +28,22 @@ static const uint16_t common_modes[] = { 0400, 0440, 0444, 0600, 0640, 0644,
                                          0660, 0664, 0700, 0750, 0755, 0775 };
 
 enum pin_reason {
-    PIN_FOR_USE,   /* if it is new, those of the common modes follow */
-    PIN_FOR_PROBE, /* the same */
+    PIN_FOR_USE, /* a write needs the pin; if it is new, the common file modes may be pinned too */
+    /* acl_pins_probe sends the pin; if it is new, the common file modes may be pinned too. */
+    PIN_FOR_PROBE,
     PIN_FOR_LATER,
 };
 
-/* The argument of its completion. */
+/* The state of one pin znode. It is also the argument of the create request's completion
+ * callback. */
 struct pin {
-    struct hlink link; /* first; in known */
+    struct hlink link; /* must be the first field; links the pin into acl_pins.known */
     struct acl_pins *pins;
-    unsigned round; /* in which it was sent; 0: it is to be sent again */
-    struct ACL_vector
-        acl; /* owned; only until the reply, and only if the common modes may follow */
+    /* The acl_pins.round in which the pin was sent, or 0 if it must be sent again. */
+    unsigned round;
+    /* An owned copy of the ACL. It is kept only until the reply, and only if the variants with the
+     * common file modes may be pinned afterwards. */
+    struct ACL_vector acl;
     char path[ACL_PIN_PATH_SIZE];
 };
 
@@ -48,10 +52,11 @@ struct waiting_acl {
     struct ACL_vector acl; /* owned */
 };
 
-/* ---- names --------------------------------------------------------------------------------------------------------------- */
+/* ---- names of the pin znodes ----------------------------------------------------------------- */
 
-/* Anybody can list the names, so one has only a byte that depends on the password. It tells most passwords of a user apart, and
- * is too little to check a guess against. */
+/* Appends a digest id to the text that is hashed into a pin's name. Any client can list these
+ * names, so only one byte of the text depends on the password. That byte distinguishes most
+ * passwords of a user, but is too little to verify a guessed password. */
 static void put_digest_id(struct buf *text, const char *id)
 {
     unsigned char hash[SHA256_DIGEST_LENGTH];
@@ -59,7 +64,8 @@ static void put_digest_id(struct buf *text, const char *id)
     buf_printf(text, "%.*s:%02x\n", (int)strcspn(id, ":"), id, hash[0]);
 }
 
-/* Puts the id that a server derives from "user:password", so that the byte is the same in all names. */
+/* Appends the digest id that a server derives from "user:password". A login thus contributes the
+ * same text to a pin's name as an explicit digest entry for that user does. */
 static void put_digest_login(struct buf *text, const char *credentials)
 {
     unsigned char hash[SHA_DIGEST_LENGTH];
@@ -107,7 +113,7 @@ void acl_pin_path(const struct ACL_vector *acl, const struct security *security,
     }
 }
 
-/* ---- what is known ------------------------------------------------------------------------------------------------------- */
+/* ---- the table of pins, and the queued ACLs -------------------------------------------------- */
 
 static struct pin *find_locked(const struct acl_pins *p, const char *path)
 {
@@ -146,7 +152,8 @@ static void free_waiting(struct list *link)
     free(w);
 }
 
-/* Without memory the ACL is pinned when it is used. */
+/* Queues an ACL, built from grants and m, to be pinned later. Returns false if memory runs out. The
+ * ACL is then pinned only when a write uses it. */
 static bool add_waiting(struct list *to, const struct ACL_vector *grants, const struct metadata *m)
 {
     struct waiting_acl *w = xcalloc(1, sizeof(*w));
@@ -186,9 +193,11 @@ void acl_pins_reset(struct acl_pins *p)
     pthread_mutex_unlock(&p->lock);
 }
 
-/* ---- replies ------------------------------------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
-/* Pinned now, they are long in every snapshot when a file first gets one of them. */
+/* Queues pins for the variants of the ACL that have the same owner and a common file mode, or that
+ * describe a symbolic link. Pinning them early means that they are already in the server's
+ * snapshots when a file first uses one of them. */
 static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector *acl)
 {
     const struct metadata used = acl_metadata(acl);
@@ -202,7 +211,8 @@ static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector 
     add_waiting(&p->due, acl, &m);
 }
 
-/* NONODE follows a refusal of PIN_ROOT, unless another client has deleted that. */
+/* Returns true if rc means that the client may not create pins. ZNONODE means this only if the
+ * creation of PIN_ROOT was denied. Otherwise another client has deleted PIN_ROOT. */
 static bool is_refusal_locked(const struct acl_pins *p, int rc)
 {
     return rc == ZNOAUTH || (rc == ZNONODE && p->is_root_refused);
@@ -235,7 +245,8 @@ static void on_created(int rc, const char *path, const void *arg)
     }
 }
 
-/* A server validates the ACL before it looks at the parent, so any other reply means that it is valid. */
+/* Handles the reply to acl_pins_probe. A server validates the ACL before it checks the parent
+ * znode, so even ZNODEEXISTS, ZNONODE and ZNOAUTH show that the ACL is valid. */
 static void on_probed(int rc, const char *path, const void *arg)
 {
     struct acl_pins *p = ((const struct pin *)arg)->pins;
@@ -248,7 +259,7 @@ static void on_probed(int rc, const char *path, const void *arg)
     on_created(rc, path, arg);
 }
 
-/* ---- requests ------------------------------------------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static void send_once(struct acl_pins *p, zhandle_t *zh, const char *path,
                       const struct ACL_vector *acl, enum pin_reason reason)
@@ -274,7 +285,8 @@ static void send_once(struct acl_pins *p, zhandle_t *zh, const char *path,
     }
 }
 
-/* The open ACL has a fixed number, so PIN_ROOT is safe in any snapshot. */
+/* Creates PIN_ROOT and the pin znode for the ACL, unless they were sent before. PIN_ROOT gets the
+ * open ACL, which has a fixed number on the server and so cannot damage a snapshot. */
 static void send_pin(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl,
                      enum pin_reason reason)
 {
@@ -333,7 +345,7 @@ void acl_pins_before_removal(struct acl_pins *p, zhandle_t *zh)
     send_waiting(p, zh, &p->read);
 }
 
-/* ---- ACLs that were read ------------------------------------------------------------------------------------------------- */
+/* ---- ACLs that were read --------------------------------------------------------------------- */
 
 static bool has_masked_grant(const struct ACL_vector *acl)
 {

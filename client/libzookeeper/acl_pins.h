@@ -3,14 +3,18 @@
 #define CLIENT_LIBZOOKEEPER_ACL_PINS_H
 
 /*
- * Keeps the ACLs that have a metadata entry in use for ever. Apache's server numbers each distinct ACL, forgets the number with
- * its last znode, and cannot reload a snapshot during which it gave out a new one (docs/dev/metadata.md). A pin is a permanent
- * znode below PIN_ROOT that has such an ACL, and is named after it.
+ * Keeps every ACL that contains POSIX metadata permanently in use on the server. Apache's server
+ * assigns a number to each distinct ACL, and forgets the number when the last znode with that ACL
+ * is gone. If it assigns a new number while it writes a snapshot, it cannot reload that snapshot
+ * (docs/dev/metadata.md). This module therefore creates a "pin" for each such ACL: a permanent
+ * znode below PIN_ROOT that has the ACL and is named after it.
  *
- * A pin is created in the caller's session, just before the write that needs it, so the server applies it first and no
- * caller waits. It is sent once per session. The write goes ahead whatever becomes of its pin.
+ * A pin is created in the caller's session, just before the write that needs it, so the server
+ * applies it first and the caller does not wait. Each pin is sent once per session. The write goes
+ * ahead even if its pin cannot be created.
  *
- * The functions that take a handle belong to the thread that may use it. Completions may come from another one.
+ * A thread may call the functions that take a libzookeeper handle only while it may use that
+ * handle. The completion callbacks may run on another thread.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -24,49 +28,60 @@
 
 struct security;
 
-/* Holds a pin's path and a NUL. */
+/* The size of a buffer for a pin's path, including the terminating NUL. */
 enum { ACL_PIN_PATH_SIZE = 64 };
 
 struct acl_pins {
-    const struct security
-        *security;                  /* borrowed; the identities that the scheme "auth" stands for */
-    void (*warn)(const char *text); /* called on the thread of the completions */
-    bool pins_common_modes;         /* a new pin is followed by those of the owner's common modes */
-    atomic_bool is_metadata_refused; /* by the servers, at the last acl_pins_probe */
+    /* Borrowed. It supplies the identities that the ACL scheme "auth" stands for. */
+    const struct security *security;
+    void (*warn)(const char *text); /* called on the thread that runs the completion callbacks */
+    /* After pinning a new ACL, also pin its variants with the same owner and the common file
+     * modes. */
+    bool pins_common_modes;
+    atomic_bool is_metadata_refused; /* the servers rejected the ACL of the last acl_pins_probe */
 
-    pthread_mutex_t lock; /* a leaf; protects the rest */
-    struct htable known;  /* struct pin, until acl_pins_fini */
-    struct list due;      /* struct waiting_acl, for acl_pins_send_due */
-    struct list read;     /* struct waiting_acl, for acl_pins_before_removal; the oldest first */
+    pthread_mutex_t lock; /* protects the fields below; no other lock is taken while it is held */
+    struct htable known;  /* every struct pin, kept until acl_pins_fini */
+    struct list due;      /* the ACLs (struct waiting_acl) that acl_pins_send_due will pin */
+    /* The ACLs (struct waiting_acl) that acl_pins_before_removal will pin, oldest first. */
+    struct list read;
     size_t read_count;
-    unsigned round; /* what was sent in an earlier one is sent again */
+    /* A generation number. A pin znode whose create request was sent in an earlier generation is
+     * created again. */
+    unsigned round;
     bool is_root_refused;
     bool has_warned;
 };
 
 void acl_pins_init(struct acl_pins *p, const struct security *security,
                    void (*warn)(const char *text));
-/* After the last completion. */
+/* Frees all state. Call it only after the last completion callback has run. */
 void acl_pins_fini(struct acl_pins *p);
-/* Forgets which pins exist. A new session may be with a restored ensemble. */
+/* Forgets which pin znodes exist. Call it for a new session, because the ensemble may have been
+ * restored from a backup. */
 void acl_pins_reset(struct acl_pins *p);
 
-/* Pins the ACL of the create or setACL that follows, if it has metadata. */
+/* Creates the pin znode that keeps the ACL in use, if the ACL contains metadata. Call it just
+ * before a create or setACL request with this ACL. */
 void acl_pins_before_use(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl);
-/* Does that for each create of a multi. */
+/* Calls acl_pins_before_use for each create operation of a multi request. */
 void acl_pins_before_multi(struct acl_pins *p, zhandle_t *zh, const zoo_op_t *ops, int count);
 
-/* Remembers an ACL that a znode has. It may lack a pin, if an earlier release or another tool has set it. */
+/* Remembers an ACL that was read from a znode, so that acl_pins_before_removal can pin it. The ACL
+ * may have no pin znode yet if an earlier release or another tool set it. */
 void acl_pins_note_read(struct acl_pins *p, const struct ACL_vector *acl);
-/* Pins those, before a write that may remove the last znode with one of them. Pinning an ACL that is in use is always safe. */
+/* Pins the ACLs that acl_pins_note_read has remembered. Call it before a write that may remove the
+ * last znode with one of these ACLs. It is always safe to pin an ACL that is still in use. */
 void acl_pins_before_removal(struct acl_pins *p, zhandle_t *zh);
 
-/* Pins the ACL even if that was done before, and sets is_metadata_refused by the reply. */
+/* Tests whether the servers accept the ACL, by creating its pin znode even if that was done before.
+ * The reply sets is_metadata_refused. */
 void acl_pins_probe(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl);
-/* Sends the pins that earlier replies have called for. Returns whether there were any. */
+/* Creates the pin znodes that were queued while earlier replies were handled. Returns true if any
+ * were queued. */
 bool acl_pins_send_due(struct acl_pins *p, zhandle_t *zh);
 
-/* Formats the path of the ACL's pin. */
+/* Formats the path of the znode that pins the ACL, that is, keeps it in use on the server. */
 void acl_pin_path(const struct ACL_vector *acl, const struct security *security,
                   char out[ACL_PIN_PATH_SIZE]);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Replaces libzookeeper's threading module (mt_adaptor.c) in zkfs. That module starts two threads per handle and locks
- * each list. In zkfs only one thread uses the handle at a time (client/zkc/zkc_io.h), so the thread and lock hooks are
- * no-ops. Synchronous calls fail with ZSYSTEMERROR.
+ * Replaces libzookeeper's threading module (mt_adaptor.c) in zkfs. The original module starts two
+ * threads per handle and locks each list. In zkfs only one thread uses the handle at a time
+ * (client/zkc/zkc_io.h), so the thread and lock hooks do nothing here. Synchronous calls fail with
+ * ZSYSTEMERROR.
  */
 #include "client/libzookeeper/private_calls.h"
 
@@ -46,7 +47,7 @@ void *alloc_sync_completion(void)
     return NULL;
 }
 
-/* Whether zookeeper_process makes the callbacks itself. */
+/* Returns nonzero if zookeeper_process should run the completion callbacks itself. */
 int process_async(int outstanding_sync);
 int process_async(int outstanding_sync)
 {
@@ -59,7 +60,8 @@ int adaptor_send_queue(zhandle_t *zh, int timeout_ms)
     return libzookeeper_flush(zh, timeout_ms);
 }
 
-/* The handle's reference count. zkfs closes a handle only while no other call uses it, so the count is always 1. */
+/* Returns the handle's reference count, which is always 1, because zkfs closes a handle only while
+ * no other call uses it. */
 int32_t inc_ref_counter(zhandle_t *zh, int by);
 int32_t inc_ref_counter(zhandle_t *zh, int by)
 {
@@ -68,7 +70,8 @@ int32_t inc_ref_counter(zhandle_t *zh, int by)
     return 1;
 }
 
-/* The xid of the next request. Negative xids are reserved. */
+/* Returns the xid for the next request. The result is never negative, because negative xids are
+ * reserved. */
 int32_t get_xid(void);
 int32_t get_xid(void)
 {

@@ -8,7 +8,7 @@
 int adaptor_send_queue(zhandle_t *zh, int timeout_ms);
 
 static __thread bool is_corked;
-static __thread zhandle_t *queued; /* the handle that needs the wake-up; NULL: none */
+static __thread zhandle_t *queued; /* the handle whose I/O thread cork_end must wake, or NULL */
 
 void cork_begin(void)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/libzookeeper/private_calls.h"
 
-/* These declarations must match the library's source. mk/libzookeeper.mk lists the versions for which they do. */
+/* These declarations must match libzookeeper's source. mk/libzookeeper.mk lists the library
+ * versions that they are known to match. */
 
-/* watcher_registration_t */
+/* A copy of libzookeeper's private type watcher_registration_t. */
 struct watcher_registration {
     watcher_fn watcher;
     void *context;
@@ -18,7 +19,7 @@ void removeWatchers(zhandle_t *zh, const char *path, ZooWatcherType type, watche
 void *data_result_checker(zhandle_t *zh, int rc);
 void *child_result_checker(zhandle_t *zh, int rc);
 void api_prolog(zhandle_t *zh);        /* takes a reference to the handle */
-int api_epilog(zhandle_t *zh, int rc); /* drops it */
+int api_epilog(zhandle_t *zh, int rc); /* drops a reference to the handle */
 void process_completions(zhandle_t *zh);
 
 int libzookeeper_flush(zhandle_t *zh, int timeout_ms)
@@ -43,8 +44,9 @@ void libzookeeper_remove_watches(zhandle_t *zh, const char *path)
     removeWatchers(zh, path, ZWATCHTYPE_ANY, NULL, NULL);
 }
 
-/* The completion thread can exit before the I/O thread, whose last callbacks would then be leaked. The extra reference
- * keeps the handle until both have exited and those callbacks have run. */
+/* libzookeeper's completion thread can exit before its I/O thread, whose last callbacks would then
+ * be leaked. An extra reference keeps the handle alive until both threads have exited and those
+ * callbacks have run. */
 void libzookeeper_close_threaded(zhandle_t *zh)
 {
     api_prolog(zh);

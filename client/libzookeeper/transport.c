@@ -20,22 +20,25 @@
 enum { HOST_BYTES = 128 };
 
 struct socket {
-    struct list link; /* in sockets */
+    struct list link; /* entry in the global list of sockets */
     int fd;
-    char host[HOST_BYTES];         /* as the user writes it */
+    char host[HOST_BYTES];         /* the server's name as configured, or its numeric address */
     struct connection *connection; /* owned */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct list sockets = { &sockets, &sockets };         /* by lock */
-static struct transport_plan current_plan = { .tls = NULL }; /* by lock */
-static struct identity last_identity;                        /* by lock */
-static char *current_subject; /* by lock; owned; of the client certificate; NULL: none */
-static char last_error[TRANSPORT_ERROR_BYTES]; /* by lock */
+static struct list sockets = { &sockets, &sockets };         /* protected by lock */
+static struct transport_plan current_plan = { .tls = NULL }; /* protected by lock */
+static struct identity last_identity;                        /* protected by lock */
+/* The subject of the client certificate, or NULL if there is none. The string is owned, and
+ * protected by lock. */
+static char *current_subject;
+static char last_error[TRANSPORT_ERROR_BYTES]; /* protected by lock */
 
-/* ---- settings ------------------------------------------------------------------------------------------------ */
+/* ---- settings -------------------------------------------------------------------------------- */
 
-/* NULL: no client certificate. */
+/* Returns the subject of the client certificate, which the caller frees, or NULL if there is no
+ * certificate. */
 static char *subject_of(const struct tls_context *tls)
 {
     const X509 *certificate = tls ? SSL_CTX_get0_certificate(tls->ctx) : NULL;
@@ -76,7 +79,8 @@ void transport_get_identity(const struct security *s, struct identity *out)
     pthread_mutex_unlock(&lock);
 }
 
-/* The peer's configured host name, or its numeric address if it has none. */
+/* Returns the configured host name of the socket's peer, or its numeric address if the peer has no
+ * configured name. */
 static const char *name_peer_locked(int fd, char digits[ADDRESS_BYTES])
 {
     struct sockaddr_storage peer;
@@ -94,7 +98,7 @@ static const char *name_peer_locked(int fd, char digits[ADDRESS_BYTES])
     return digits;
 }
 
-/* ---- sockets -------------------------------------------------------------------------------------------------- */
+/* ---- sockets --------------------------------------------------------------------------------- */
 
 static struct socket *find_locked(int fd)
 {
@@ -106,7 +110,8 @@ static struct socket *find_locked(int fd)
     return found;
 }
 
-/* NULL: nothing has been sent or received there. */
+/* Returns the socket's connection, or NULL if nothing has been sent or received on the socket
+ * yet. */
 static struct connection *find(int fd)
 {
     pthread_mutex_lock(&lock);
@@ -149,7 +154,7 @@ static void notify_received(const void *data, size_t len)
     }
 }
 
-/* ---- the library ------------------------------------------------------------------------------------------- */
+/* ---- I/O on libzookeeper's sockets ----------------------------------------------------------- */
 
 bool transport_flush(int fd)
 {
@@ -199,8 +204,8 @@ static void on_failure(int fd, const struct connection *c)
     }
 }
 
-/* The library reads until it gets a short read. If the socket is known to be empty, that system call is skipped;
- * poll reports data that has arrived since. */
+/* libzookeeper reads until it gets a short read. If the socket is known to be empty, this function
+ * saves that last system call. The next poll reports any data that has arrived since. */
 ssize_t transport_recv(int fd, void *data, size_t len, int flags)
 {
     struct connection *c = find_or_create(fd);
@@ -224,7 +229,8 @@ ssize_t transport_recv(int fd, void *data, size_t len, int flags)
     return got;
 }
 
-/* Finds the polled descriptor that is a connection. */
+/* Returns the first connection among the polled descriptors and points *its at its entry, or
+ * returns NULL if there is none. */
 static struct connection *find_among(struct pollfd *fds, nfds_t count, struct pollfd **its)
 {
     struct connection *c = NULL;
@@ -235,7 +241,8 @@ static struct connection *find_among(struct pollfd *fds, nfds_t count, struct po
     return c;
 }
 
-/* The library polls for POLLOUT only for its own queue; it does not know of the connection's buffers. */
+/* libzookeeper polls for POLLOUT only when its own queue has data. It does not know about the
+ * connection's buffers, so this function accounts for them. */
 int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
     struct pollfd *its = NULL;
@@ -246,7 +253,8 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
     short asked = its->events;
     bool has_input = asked & POLLIN && connection_has_input(c);
     if (has_input && asked == POLLIN) {
-        /* The I/O thread polls before each reply. Its wake-up pipe can wait until the buffer is empty. */
+        /* libzookeeper's I/O thread polls before each reply. Skip the system call: the thread's
+         * wake-up pipe can wait until the input buffer is empty. */
         connection_flush(c);
         for (nfds_t i = 0; i < count; i++) {
             fds[i].revents = 0;
@@ -255,7 +263,7 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
         return 1;
     }
     int ready;
-    bool is_ours; /* room, for which the library has not asked */
+    bool is_ours; /* poll reported only POLLOUT, which libzookeeper did not request */
     do {
         connection_flush(c);
         its->events = (short)(asked | (connection_wants_room(c) ? POLLOUT : 0));
@@ -270,7 +278,8 @@ int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
     return ready;
 }
 
-/* The library asks for AI_ADDRCONFIG, with which a host that has only IPv6 cannot parse 127.0.0.1, and the reverse. */
+/* Clears the flag AI_ADDRCONFIG, which libzookeeper sets. With that flag, an IPv6-only host cannot
+ * parse 127.0.0.1, and an IPv4-only host cannot parse an IPv6 address. */
 int transport_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
                           struct addrinfo **out)
 {
@@ -301,7 +310,8 @@ int transport_close(int fd)
 
 int transport_serialize_watches(struct oarchive *out, const char *tag, struct SetWatches *watches)
 {
-    struct SetWatches sent = *watches; /* the library frees the paths by its own counts */
+    /* Work on a copy, because libzookeeper needs the original counts to free the paths. */
+    struct SetWatches sent = *watches;
     pthread_mutex_lock(&lock);
     const struct transport_plan plan = current_plan;
     pthread_mutex_unlock(&lock);
