@@ -13,7 +13,6 @@ static bool is_below(const char *path, const char *ancestor, size_t ancestor_len
     return strncmp(path, ancestor, ancestor_len) == 0 && path[ancestor_len] == '/';
 }
 
-/* Its descendants are gone too. */
 void zkc_anchors_forget(struct zkc_anchors *a, const char *path)
 {
     size_t len = strlen(path);
@@ -42,7 +41,7 @@ static struct zkc_anchor *find_room(struct zkc_anchors *a)
 
 void zkc_anchors_note(struct zkc_anchors *a, const char *path, const struct Stat *stat)
 {
-    /* The znodes that every database starts with have czxid 0. */
+    /* Skip ephemeral znodes, and the built-in znodes that every database has, whose czxid is 0. */
     if (stat->czxid == 0 || stat->ephemeralOwner != 0) {
         return;
     }

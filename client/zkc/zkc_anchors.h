@@ -3,9 +3,11 @@
 #define CLIENT_ZKC_ZKC_ANCHORS_H
 
 /*
- * Persistent znodes by which the mount recognizes its ensemble: another database has no znode with the same path, czxid and
- * ctime, unless it is a copy. A znode outlives its descendants, so only the topmost known ones are kept. If there are too
- * many, the oldest stay, and the last one seen. Pure. Starts as all 0.
+ * Keeps a few "anchors": persistent znodes by which the mount recognises its own ensemble. No other
+ * database has a znode with the same path, czxid and ctime, unless it is a copy. A znode outlives
+ * its descendants, so only the topmost known znodes are kept. When the set is full, a new anchor
+ * replaces the most recently created one. The module does no I/O. Zero-initialise the struct before
+ * use.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -18,7 +20,7 @@ struct zkc_anchor {
     int64_t czxid;
     int64_t ctime_ms;
     size_t path_len;
-    char path[ZKC_ANCHOR_PATH_BYTES]; /* without the chroot */
+    char path[ZKC_ANCHOR_PATH_BYTES]; /* the znode's path, without the chroot */
 };
 
 struct zkc_anchors {
@@ -26,9 +28,10 @@ struct zkc_anchors {
     size_t count;
 };
 
-/* Records the Stat of a reply. */
+/* Records the znode as an anchor (a znode that identifies the ensemble), if it is suitable. stat
+ * comes from a server's reply. */
 void zkc_anchors_note(struct zkc_anchors *a, const char *path, const struct Stat *stat);
-/* Call when the znode is known to be gone. */
+/* Forgets the znode and its descendants. Call it when the znode is known to have been deleted. */
 void zkc_anchors_forget(struct zkc_anchors *a, const char *path);
 
 #endif

@@ -3,17 +3,22 @@
 #define CLIENT_ZKC_ZKC_DIAL_H
 
 /*
- * Connects and reconnects the session. libzookeeper gets one numeric address at a time, and each attempt has a timeout.
- * Left to itself, the library skips every other address, waits for a dead server until the session has expired, and
- * resolves names on the thread that must send the pings.
+ * Connects and reconnects the mount's session. This module gives libzookeeper one numeric address
+ * at a time, and puts a timeout on each attempt. Left to itself, the library skips every second
+ * address, waits for a dead server until the session has expired, and resolves names on the thread
+ * that must send the pings.
  *
- *      disconnected --> resolve names (zkc_discovery.h), with a short timeout --> next address (zkc_rotation.h)
- *           ^                                                                           |
- *           |                                                          verify it, if it is a learned one
- *           |                                                                           |
- *           +---------------------- error, timeout, or no quorum <----------------------+--> connected
+ *      disconnected --> resolve names, with a short timeout (zkc_discovery.h)
+ *           ^                |
+ *           |           choose the next address (zkc_rotation.h)
+ *           |                |
+ *           |           verify the server, if its address was learned from the ensemble
+ *           |                |
+ *           +----------------+--> connected
+ *       error, timeout or no quorum
  *
- * I/O thread only (zkc_io.h) unless noted. Private to zkc*.c.
+ * Only the I/O thread (zkc_io.h) may use this module, except where noted. It is private to
+ * client/zkc.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -32,52 +37,64 @@
 struct zkc_discovery;
 
 struct zkc_dial {
-    struct security security; /* owned; the options', with the login as its files have it now */
+    /* An owned copy of the options' security settings. Its credentials are reloaded when their
+     * files change. */
+    struct security security;
     struct login_files login_files;
     bool is_refused;              /* the current attempt failed authentication */
-    struct reply_headers replies; /* of the connection, as this and the next */
+    struct reply_headers replies; /* parses the replies of the current connection */
     struct first_reply first_reply;
-    struct tls_context *tls; /* a reference; NULL: no TLS */
+    struct tls_context *tls; /* a counted reference; NULL without TLS */
     struct zkc_expiry expiry;
     struct zkc_rotation rotation;
     struct zkc_members members;
     struct zkc_discovery *discovery; /* owned */
     struct zkc_silence silence;
-    char alternative[ADDRESS_BYTES]; /* where a probe of the silence has last succeeded */
-    bool is_trying;                  /* an attempt is under way */
-    bool is_retired;                 /* the handle is about to be closed, and must not connect */
-    bool is_listed_twice;            /* the address that the library has: see give_address */
-    int64_t looked_up_ms;            /* when name resolution last started; 0: never */
-    /* When connection attempts began to fail; 0: they have not. */
+    /* The address at which a probe last found a quorum while the current server was silent. */
+    char alternative[ADDRESS_BYTES];
+    bool is_trying;  /* a connection attempt is in progress */
+    bool is_retired; /* the handle is about to be closed, and must not connect */
+    /* True if libzookeeper's current server list repeats the address; see give_address. */
+    bool is_listed_twice;
+    int64_t looked_up_ms; /* when name resolution last started, or 0 if it never has */
+    /* The time at which connection attempts began to fail, or 0 if they are not failing. */
     int64_t troubled_ms;
-    int64_t logged_ms;    /* when the failures were last logged; 0: not since the last connection */
-    atomic_bool is_unfit; /* any thread: another connection is needed */
-    _Atomic int64_t certain_until_ms; /* any thread: see zkc_state.is_uncertain; since boot */
+    /* The time at which connection failures were last logged, or 0 if none has been logged since
+     * the last connection. */
+    int64_t logged_ms;
+    atomic_bool is_unfit; /* any thread may set this to make the I/O thread reconnect */
+    /* Until this time on the boot clock, the session cannot have expired unnoticed (see
+     * zkc_state.is_uncertain). Any thread may read the field. */
+    _Atomic int64_t certain_until_ms;
 };
 
-/* What to wait for. */
+/* Describes what the I/O thread should poll for, and for how long. */
 struct zkc_wait {
-    int fd; /* -1: no connection */
+    int fd; /* -1 if there is no connection */
     short events;
-    int timeout_ms; /* -1: none */
+    int timeout_ms; /* -1 for no timeout */
 };
 
-/* Shortens the wait to most_ms, unless that is -1. */
+/* Limits the timeout of the wait to most_ms. Does nothing if most_ms is -1. */
 void zkc_wait_limit(struct zkc_wait *w, int most_ms);
 
 void zkc_dial_init(struct zkc *z);
 void zkc_dial_fini(struct zkc *z);
 
-/* Call for each new handle, which starts with a placeholder address. */
+/* Resets the connection state. Call it for each new libzookeeper handle, which starts with a
+ * placeholder address. */
 void zkc_dial_begin(struct zkc *z);
-/* Keeps the handle connected; may make callbacks. */
+/* Connects or reconnects the handle if necessary, and returns what the I/O thread should wait for.
+ * It may run callbacks. */
 struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh);
-/* Lets the library process at most one reply; false: there was none. */
+/* Lets libzookeeper process at most one reply. Returns false if there was nothing to process, or if
+ * the connection failed. */
 bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events);
-/* Call after processing the input of a wait; is_silent: there was none. Enforces the timeouts. */
+/* Closes the connection if it has timed out. Call it after processing the input from a poll.
+ * is_silent says that the poll reported no events. */
 void zkc_dial_end_wait(struct zkc *z, zhandle_t *zh, bool is_silent);
 
-/* Whether the handle is connected with a server. */
+/* Returns true if the handle is connected to a server. */
 bool zkc_dial_is_up(zhandle_t *zh);
 
 #endif

@@ -23,25 +23,28 @@
 #include "client/security.h"
 #include "client/ticket.h"
 
-/* What is known of a host. */
+/* The results of the DNS lookup and the Kerberos ticket request for one host. */
 struct host_lookup {
     struct address *addresses; /* owned */
     size_t count;
-    bool is_number;    /* an address, not a name */
-    bool is_asked;     /* a look-up is under way */
-    const char *error; /* of the last one, or NULL */
-    char *no_ticket;   /* owned: why Kerberos has given none; NULL: it has, or is not asked */
+    bool is_number;    /* the host is a numeric address, not a name */
+    bool is_asked;     /* a lookup is in progress */
+    const char *error; /* the error of the last lookup, or NULL */
+    char *no_ticket;   /* owned; the error of the last Kerberos ticket request, or NULL */
 };
 
-/* Lives as long as the discovery, because threads and addresses refer to its name. */
+/* A configured or learned server. It lives as long as the discovery, because threads and addresses
+ * refer to its name. */
 struct server {
     struct list link;
-    struct host *host;                                           /* owned; one */
-    enum { SERVER_GIVEN, SERVER_MEMBER, SERVER_REMOVED } origin; /* by lock */
-    struct host_lookup found;                                    /* by lock */
+    struct host *host; /* owned; an array of one host */
+    /* Protected by the discovery's lock. */
+    enum { SERVER_GIVEN, SERVER_MEMBER, SERVER_REMOVED } origin;
+    struct host_lookup found; /* protected by the discovery's lock */
 };
 
-/* An address that has been probed for a silence. */
+/* An address that has been probed because the mount's server was silent, together with its limit on
+ * probes. */
 struct probed {
     struct list link;
     char address[ADDRESS_BYTES];
@@ -50,24 +53,32 @@ struct probed {
 
 struct zkc_discovery {
     pthread_mutex_t lock;
-    unsigned users;                 /* by lock: the owner, and each thread; the last one frees */
-    void (*on_result)(void *owner); /* by lock; NULL: nobody listens any more */
+    /* The reference count, protected by lock. The owner and each thread hold one reference, and the
+     * last of them frees the struct. */
+    unsigned users;
+    void (*on_result)(void *owner); /* protected by lock; NULL after zkc_discovery_free */
     void *owner;
-    struct security security;     /* owned; its threads may outlive the caller's options */
-    struct list servers;          /* by lock; owned; the given ones first */
-    bool is_seeking;              /* by lock */
-    char writable[ADDRESS_BYTES]; /* by lock; "": none was found */
-    enum { ZXID_IDLE, ZXID_ASKING, ZXID_OUTDATED } zxid_probe; /* by lock */
-    int64_t zxid;                                              /* by lock; 0: no answer */
-    char *chroot;                                              /* owned */
-    enum zkc_verification verification;                        /* by lock */
-    uint64_t verifications_ended; /* by lock; a job of an earlier one is abandoned */
-    int verification_error;       /* by lock */
-    char quorum[ADDRESS_BYTES];   /* by lock; where a probe has found one; "": nowhere */
-    struct list probed;           /* by lock; owned */
-    char own[ADDRESS_BYTES];      /* by lock; of zkc_discovery_probe_life; "": none */
-    bool is_alive;                /* by lock; that address has given a sign of life */
-    uint64_t quorum_discards;     /* by lock; a job from before the last one is ignored */
+    /* An owned copy, because the threads may outlive the caller's options. */
+    struct security security;
+    struct list servers;          /* protected by lock; owned; the configured servers come first */
+    bool is_seeking;              /* protected by lock; a search for a writable server is running */
+    char writable[ADDRESS_BYTES]; /* protected by lock; the writable server that was found, or "" */
+    enum { ZXID_IDLE, ZXID_ASKING, ZXID_OUTDATED } zxid_probe; /* protected by lock */
+    int64_t zxid;                       /* protected by lock; the result of the zxid probe, or 0 */
+    char *chroot;                       /* owned */
+    enum zkc_verification verification; /* protected by lock */
+    /* Counts the ended verifications, so that a job can detect that it was abandoned. Protected by
+     * lock. */
+    uint64_t verifications_ended;
+    int verification_error;     /* protected by lock */
+    char quorum[ADDRESS_BYTES]; /* protected by lock; where a probe has found a quorum, or "" */
+    struct list probed;         /* protected by lock; an owned list of struct probed */
+    /* The address that was passed to zkc_discovery_probe_life, or "". Protected by lock. */
+    char own[ADDRESS_BYTES];
+    bool is_alive; /* protected by lock; the server at the address `own` has replied to ruok */
+    /* Counts the calls of zkc_discovery_discard_quorum. The result of a quorum probe that started
+     * before the last call is ignored. Protected by lock. */
+    uint64_t quorum_discards;
 };
 
 static void leave_locked(struct zkc_discovery *s)
@@ -93,13 +104,14 @@ static void leave_locked(struct zkc_discovery *s)
     free(s);
 }
 
-/* Kerberos' word, which the caller frees, or NULL. */
+/* Fetches a Kerberos ticket for the host if the login needs one. Returns NULL on success, or an
+ * error message that the caller frees. */
 static char *get_ticket(const struct zkc_discovery *s, const struct host *host)
 {
     return s->security.has_kerberos ? ticket_get(&s->security, host->name) : NULL;
 }
 
-/* What address_find says. */
+/* Resolves the host into out->addresses. Returns NULL on success, or an error message. */
 static const char *resolve(const struct host *host, int flags, struct host_lookup *out)
 {
     return address_find(host, flags, &out->addresses, &out->count);
@@ -171,7 +183,8 @@ void zkc_discovery_free(struct zkc_discovery *s)
     leave_locked(s);
 }
 
-/* The end of a thread. */
+/* Finishes a job: notifies the owner, drops the thread's reference and releases the lock, which the
+ * caller holds. */
 static void report(struct zkc_discovery *s)
 {
     if (s->on_result) {
@@ -180,19 +193,20 @@ static void report(struct zkc_discovery *s)
     leave_locked(s);
 }
 
-/* What a thread is sent out for. */
+/* The parameters of one background thread. */
 struct job {
     struct zkc_discovery *discovery;
-    struct server *server;       /* that is looked up */
-    struct address address;      /* of the server that is asked */
-    struct security security;    /* owned; for questions, as all that follows */
-    struct connection_plan plan; /* the TLS context is the thread's own */
+    struct server *server;       /* the server whose name a lookup resolves */
+    struct address address;      /* the address that a probe connects to */
+    struct security security;    /* owned; only probes use this field and the fields below */
+    struct connection_plan plan; /* holds the thread's own reference to the TLS context */
     struct zkc_evidence evidence;
-    uint64_t verification;    /* verifications_ended when it started */
-    uint64_t quorum_discards; /* when it started */
+    uint64_t verification;    /* the value of verifications_ended when the job started */
+    uint64_t quorum_discards; /* the value of discovery->quorum_discards at the job's start */
 };
 
-/* False: there is no thread, and nothing of the job is used. */
+/* Runs a copy of the job in a new detached thread. Returns false if the thread cannot be created,
+ * and the caller then still owns the job's resources. */
 static bool start_job(struct zkc_discovery *s, void *(*run)(void *job), const struct job *job)
 {
     struct job *own = xmemdup(job, sizeof(*job));
@@ -206,7 +220,7 @@ static bool start_job(struct zkc_discovery *s, void *(*run)(void *job), const st
     return true;
 }
 
-/* ---- names --------------------------------------------------------------------------------------------- */
+/* ---- name resolution ------------------------------------------------------------------------- */
 
 static void *look_up(void *arg)
 {
@@ -269,7 +283,7 @@ static bool has_address(const struct address *all, size_t count, const char *tex
     return false;
 }
 
-/* All addresses, each once, which the caller frees. */
+/* Returns the addresses of all current servers, without duplicates. The caller frees the array. */
 static struct address *gather_locked(const struct zkc_discovery *s, size_t *count)
 {
     size_t room = 1;
@@ -290,13 +304,13 @@ static struct address *gather_locked(const struct zkc_discovery *s, size_t *coun
     return all;
 }
 
-/* The mounts of an ensemble are to spread over its servers. */
+/* Shuffles the addresses, so that the mounts of an ensemble spread over its servers. */
 static void shuffle(struct address *all, size_t count)
 {
     for (size_t i = count; i > 1; i--) {
         uint32_t random = 0;
         ssize_t got = getrandom(&random, sizeof(random), 0);
-        (void)got; /* without it the order is as good as any */
+        (void)got; /* if getrandom fails, a fixed order is good enough */
         struct address last = all[i - 1];
         all[i - 1] = all[random % i];
         all[random % i] = last;
@@ -335,7 +349,7 @@ void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* ---- single servers ------------------------------------------------------------------------------------- */
+/* ---- probes of single servers ---------------------------------------------------------------- */
 
 static void end_probe(struct job *e)
 {
@@ -343,7 +357,8 @@ static void end_probe(struct job *e)
     security_fini(&e->security);
 }
 
-/* Sends a thread out for a question, with the certificate that the next connection would use. False: there is no thread. */
+/* Starts a thread for a probe, with the certificate that the mount's next connection would use.
+ * Returns false if the thread was not started. */
 static bool start_probe(struct zkc_discovery *s, void *(*run)(void *job),
                         const struct address *address, const struct zkc_evidence *evidence,
                         const struct security *security, struct tls_context *tls)
@@ -365,7 +380,8 @@ static bool start_probe(struct zkc_discovery *s, void *(*run)(void *job),
     return is_out;
 }
 
-/* What the thread was sent out for, which it ends. */
+/* Moves the job from the thread's argument into *out, and frees the argument. The thread must call
+ * end_probe when it has finished. */
 static void take_probe(void *arg, struct job *out)
 {
     *out = *(struct job *)arg;
@@ -375,8 +391,9 @@ static void take_probe(void *arg, struct job *out)
 
 enum { VERIFY_CONNECT_S = 30, SEEK_CONNECT_S = 2 };
 
-/* Connects for the job's verification. Returns a socket or -errno. An abandoned one must not go on: it could take the
- * session from the mount's next connection. */
+/* Connects to the server that the job verifies. Returns a socket or -errno. An abandoned
+ * verification fails with -ECANCELED, because it could otherwise take the session away from the
+ * mount's next connection. */
 static int dial_to_verify(const struct job *e)
 {
     struct zkc_discovery *s = e->discovery;
@@ -461,7 +478,9 @@ void zkc_discovery_end_verification(struct zkc_discovery *s)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Otherwise the mount would keep leaving its read-only server for another ensemble's. */
+/* Returns true if the server has a quorum and, if it was learned from the member list, belongs to
+ * the mount's ensemble. Without the second check, the mount would keep leaving its read-only server
+ * for a server of another ensemble. */
 static bool is_worth_moving_to(const struct job *e, const struct address *address)
 {
     if (!zkc_probe_is_writable(address, &e->plan)) {
@@ -533,7 +552,7 @@ static struct zkc_probe_limit *limit_of_locked(struct zkc_discovery *s,
     return &added->limit;
 }
 
-/* Returns whether another ruok follows. */
+/* Records the outcome of a ruok probe. Returns true if the thread should send another ruok. */
 static bool take_ruok(struct job *e, bool is_answered)
 {
     struct zkc_discovery *s = e->discovery;
@@ -548,7 +567,8 @@ static bool take_ruok(struct job *e, bool is_answered)
     return goes_on;
 }
 
-/* A healthy quorum answers its probe before the series gets far. */
+/* The pause between two ruok probes of a series. A healthy ensemble replies to the quorum probe,
+ * which ends the series, before many have been sent. */
 enum { RUOK_PAUSE_US = 10000 };
 
 static void *ask_life(void *arg)

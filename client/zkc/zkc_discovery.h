@@ -3,9 +3,11 @@
 #define CLIENT_ZKC_ZKC_DISCOVERY_H
 
 /*
- * Runs the operations that can block in background threads: name resolution, Kerberos ticket requests, and probes of
- * single servers (zkc_probe.h). Each job has a detached thread, so a hung one delays neither the session nor unmounting.
- * Such a thread can outlive zkc_discovery_free, so the process must end by _exit. Thread-safe. Private to zkc*.c.
+ * Runs the blocking operations of the mount's ZooKeeper client in background threads: name
+ * resolution, Kerberos ticket requests, and probes of single servers (zkc_probe.h). Each job has
+ * its own detached thread, so a hung job delays neither the session nor unmounting. Such a thread
+ * can outlive zkc_discovery_free, so the process must end with _exit. The functions are
+ * thread-safe, and private to client/zkc.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,23 +21,28 @@ struct tls_context;
 struct zkc_discovery;
 struct zkc_evidence;
 
-/* options: borrowed until zkc_discovery_free. on_result(owner) is called when a job has finished, with a lock held that
- * these functions take. */
+/* Creates the discovery, which borrows options until zkc_discovery_free. A job calls
+ * on_result(owner) when it has a result. The callback runs with the discovery's lock held, so it
+ * must not call the functions of this module. */
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
                                         void (*on_result)(void *owner), void *owner);
-/* on_result is not called after this. */
+/* Releases the discovery. The on_result callback is never called after this function returns. */
 void zkc_discovery_free(struct zkc_discovery *s);
 
-/* Replaces the servers that are used in addition to the given ones. list: as for hosts_split; may be "". */
+/* Replaces the list of ensemble members that are used in addition to the configured servers. list
+ * has the form that hosts_split takes, and may be empty. */
 void zkc_discovery_set_members(struct zkc_discovery *s, const char *list);
 
-/* Resolves every name again and fetches the Kerberos tickets that the login needs. Skips names with a pending lookup. */
+/* Starts to resolve every server name again, and to fetch the Kerberos tickets that the login
+ * needs. Skips names whose previous lookup is still running. */
 void zkc_discovery_look_up(struct zkc_discovery *s);
-/* A look-up of a given name is under way. */
+/* Returns true if the lookup of a name that the user configured is still running. */
 bool zkc_discovery_is_looking_up(struct zkc_discovery *s);
-/* Passes the latest addresses to the rotation; a name that no longer resolves keeps its old ones. */
+/* Passes the latest addresses of all servers to the rotation. A name that no longer resolves keeps
+ * its old addresses. */
 void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *rotation);
-/* Appends what is wrong with each name: "zk1:2181: Name or service not known". */
+/* Appends the lookup error of each server name to out, for example "zk1:2181: Name or service not
+ * known". */
 void zkc_discovery_describe(struct zkc_discovery *s, struct buf *out);
 
 enum zkc_verification {
@@ -45,43 +52,53 @@ enum zkc_verification {
     ZKC_VERIFICATION_DONE,
 };
 
-/* Starts to check that a learned server belongs to the mount's ensemble: it has one of the anchors, or else it can resume
- * the session. The mount must have no connection meanwhile. tls: as below. */
+/* Starts to check that a server learned from the member list belongs to the mount's ensemble. The
+ * server must either have one of the znodes in evidence->anchors, or be able to resume the session.
+ * The mount must have no connection during the check. tls is the context in use or NULL, and is the
+ * fallback if the TLS files cannot be reloaded. */
 void zkc_discovery_verify(struct zkc_discovery *s, const struct address *address,
                           const struct zkc_evidence *evidence, const struct security *security,
                           struct tls_context *tls);
-/* Once it is done, *error is 0 for a member, or else an error of zkc_rotation.h. */
+/* Returns the state of the verification. Once it is done, *error is 0 if the server belongs to the
+ * ensemble, or else an errno or a ZKC_ROTATION_* error. */
 enum zkc_verification zkc_discovery_get_verification(struct zkc_discovery *s, int *error);
-/* Discards the result, or abandons the check. */
+/* Discards the result of the verification, or abandons the verification if it is still running. */
 void zkc_discovery_end_verification(struct zkc_discovery *s);
 
-/* Looks for a server with a quorum among the addresses, with the login as it is now. One search at a time. A learned
- * server must have one of the anchors.
- * tls: the context in use, or NULL; it is the fallback if the files cannot be used. */
+/* Starts to search all known addresses for a server that has a quorum, unless a search is already
+ * running. A server learned from the member list must also have one of the znodes in
+ * evidence->anchors. security holds the current credentials. tls is the context in use or NULL, and
+ * is the fallback if the TLS files cannot be reloaded. */
 void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evidence *evidence,
                                  const struct security *security, struct tls_context *tls);
-/* Whether one was found since the last call: its address. */
+/* Returns true if the search has found a server with a quorum since the last call, and copies its
+ * address to out. */
 bool zkc_discovery_take_writable(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
 
-/* Starts zkc_probe_quorum. zkc_probe_limit.h may prevent that. */
+/* Starts zkc_probe_quorum in the background, unless the address has too many unanswered probes
+ * (zkc_probe_limit.h). */
 void zkc_discovery_probe_quorum(struct zkc_discovery *s, const struct address *address,
                                 bool is_only_alternative, const struct zkc_evidence *evidence,
                                 const struct security *security, struct tls_context *tls);
-/* Whether one has succeeded since the last call: its address. */
+/* Returns true if a quorum probe has succeeded since the last call, and copies the probed address
+ * to out. */
 bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES]);
-/* The same pair for zkc_probe_is_alive. */
+/* zkc_discovery_probe_life starts zkc_probe_is_alive in the background. zkc_discovery_take_life
+ * returns true if the server has replied since the last call. */
 void zkc_discovery_probe_life(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls);
 bool zkc_discovery_take_life(struct zkc_discovery *s);
-/* Ignores the results of the probes of both kinds that have been started. */
+/* Discards the results of the quorum probes and liveness probes that have been started so far. */
 void zkc_discovery_discard_quorum(struct zkc_discovery *s);
 
-/* Starts zkc_probe_zxid with the current credentials. One probe at a time. */
+/* Starts zkc_probe_zxid in the background with the current credentials, unless such a probe is
+ * already running. */
 void zkc_discovery_probe_zxid(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls);
-/* Call on each connection: the mount may now see later changes than an earlier probe. */
+/* Discards the result of any earlier zxid probe. Call it on each new connection, because the mount
+ * may now see changes that are newer than that result. */
 void zkc_discovery_discard_zxid(struct zkc_discovery *s);
-/* Its result, once; 0: none. */
+/* Returns and clears the result of the last zxid probe. Returns 0 if there is no result. */
 int64_t zkc_discovery_take_zxid(struct zkc_discovery *s);
 
 #endif

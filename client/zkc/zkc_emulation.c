@@ -3,7 +3,8 @@
 
 #include "client/zkc/zkc_call.h"
 
-/* found: what an exists has shown after the create, or NULL. */
+/* Completes an emulated create with a Stat that is built here. found is the Stat that the exists
+ * request after the create returned, or NULL. */
 static void answer_create(struct zkc_call *call, const char *path, const struct Stat *found)
 {
     struct zkc_result result = { .rc = call->emulation.rc };

@@ -3,13 +3,19 @@
 #define CLIENT_ZKC_ZKC_EMULATION_H
 
 /*
- * Serves a call whose request the server lacks (zkc_features.h) with requests of ZooKeeper 3.4. Each takes one round trip, and is
- * answered in its place among the other calls. Private to zkc*.c.
+ * Emulates the requests that the connected server does not support (zkc_features.h), using only
+ * requests of ZooKeeper 3.4. Each emulated call takes one round trip, and completes in order with
+ * the other calls. The module is private to client/zkc.
  *
- *      create                  create. The reply's zxid gives the Stat but for its times, which an exists in the same burst adds.
- *                              A sequential znode, or one that is gone by then, has none (stat_has_times).
- *      container, TTL, tree    ZUNIMPLEMENTED
- *      unwatch                 ZNOWATCHER. The server keeps the watch until it fires or the connection ends.
+ * A create is sent as the old create request, whose reply has no Stat. The Stat is built from the
+ * reply's zxid, and an exists request that is sent right after the create supplies the times. The
+ * times are missing for a sequential znode, and for a znode that is already gone by then (see
+ * stat_has_times).
+ *
+ * Containers, TTLs and recursive watches fail with ZUNIMPLEMENTED.
+ *
+ * Removing a watch fails with ZNOWATCHER. The server keeps the watch until it fires or the
+ * connection ends.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,15 +23,17 @@
 struct zkc;
 struct zkc_call;
 
-/* The reply to the create. */
+/* The error code and zxid from the reply to an emulated create. */
 struct zkc_emulation {
     int rc;
     int64_t zxid;
 };
 
-/* Whether the call is served here. Once the mount has met 3.4, ordinary creates are on every server. */
+/* Returns true if the call must be emulated. Once the mount has connected to a ZooKeeper 3.4
+ * server, ordinary creates are emulated on every server. */
 bool zkc_emulation_applies_locked(const struct zkc *z, const struct zkc_call *call);
-/* Gives the requests to the library, and returns its error code. */
+/* Passes the requests that emulate the call to libzookeeper, and returns the library's error
+ * code. */
 int zkc_emulation_hand_over_locked(struct zkc *z, struct zkc_call *call);
 
 #endif

@@ -8,7 +8,9 @@
 
 enum { CHECK_MS = 3600 * 1000 };
 
-/* Of the files, if they would replace the current certificate. Their errors are logged by the next connection. */
+/* Returns the validity of the certificate that the next connection would use: the certificate in
+ * the files if it may replace the current certificate, and otherwise the current certificate.
+ * Errors are ignored here, because the next connection logs them. */
 static struct tls_validity next_validity(const struct security *s,
                                          const struct tls_validity *current, int64_t now_s)
 {

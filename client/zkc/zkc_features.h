@@ -3,28 +3,32 @@
 #define CLIENT_ZKC_ZKC_FEATURES_H
 
 /*
- * The record of what the connected server supports beyond ZooKeeper 3.4.
+ * Records which features beyond ZooKeeper 3.4 the connected server supports.
  *
- * The protocol has no version exchange. A server rejects an unknown request and closes the connection, which puts the writes in
- * flight in doubt. So on each connection the first request of a feature is a trial: it is never in flight together with another
- * write. A second connection could not decide this, because a load balancer may send it to another member.
+ * The protocol has no version exchange. A server rejects an unknown request and closes the
+ * connection, so the outcome of the writes in flight is unknown. Therefore, on each connection, the
+ * first request that uses a feature is a "trial", which is never in flight together with another
+ * write. A second connection could not run the trial, because a load balancer may route it to
+ * another member.
  *
  *      UNKNOWN ---first use---> ON_TRIAL ---reply---> PRESENT
  *         |                      ^    +---rejected---> ABSENT
  *         +--> SUSPECT --check---+
  *
- * /zookeeper/config saves the trial of ZKC_FEATURE_3_5. Its absence only raises a suspicion, since a standalone server that was
- * upgraded from 3.4 lacks it too.
+ * If /zookeeper/config exists, ZKC_FEATURE_3_5 needs no trial. If it is missing, the feature is
+ * only SUSPECT, because a standalone server that was upgraded from 3.4 lacks that znode too.
  *
- * Pure; zkc_trial.h connects it with the session. Private to zkc*.c. Starts as all 0.
+ * The module does no I/O, and zkc_trial.h connects it to the session. It is private to client/zkc.
+ * Zero-initialise the struct before use.
  */
 #include <stdbool.h>
 
 enum zkc_feature {
-    ZKC_FEATURE_BASE,      /* what every server has */
+    ZKC_FEATURE_BASE,      /* the requests that every server supports */
     ZKC_FEATURE_3_5,       /* create2, createContainer, createTTL, removeWatches */
-    ZKC_FEATURE_ADD_WATCH, /* 3.6, and not with WatchManagerOptimized */
-    ZKC_FEATURE_WHO_AM_I,  /* 3.7; it is tried during the login, before any call */
+    ZKC_FEATURE_ADD_WATCH, /* needs ZooKeeper 3.6, and is unavailable with WatchManagerOptimized */
+    /* Needs ZooKeeper 3.7; tested during the login, before any other request. */
+    ZKC_FEATURE_WHO_AM_I,
     ZKC_FEATURE_COUNT,
 };
 
@@ -32,33 +36,38 @@ enum zkc_support { ZKC_UNKNOWN, ZKC_SUSPECT, ZKC_ON_TRIAL, ZKC_PRESENT, ZKC_ABSE
 
 struct zkc_features {
     enum zkc_support support[ZKC_FEATURE_COUNT];
-    /* The ensemble may still have such a member. It copies /zookeeper/config from a newer leader, and leaves the quorum at the txn
-     * of a create2 or a container. */
+    /* True once any server has turned out to run ZooKeeper 3.4, because the ensemble may still have
+     * such a member. A 3.4 member copies /zookeeper/config from a newer leader, and it drops out of
+     * the quorum when it receives the transaction of a create2 or a container. */
     bool has_met_3_4;
 };
 
-/* How a connection relates to the previous one. */
+/* Describes how a new connection relates to the previous connection. */
 enum zkc_continuity {
-    ZKC_OTHER_SERVER, /* or another session */
-    ZKC_SAME_ADDRESS, /* whose server may have been upgraded */
-    ZKC_REDIALED,     /* the same address, directly after a rejection */
+    ZKC_OTHER_SERVER, /* a different address, or a different session */
+    ZKC_SAME_ADDRESS, /* the same address, although its server may have been upgraded */
+    ZKC_REDIALED,     /* the same address, directly after the server rejected a request */
 };
 
-/* Forgets what may not hold for the new connection. A lack of whoAmI is never forgotten. */
+/* Forgets those test results that may not apply to the server of the new connection. A lack of
+ * whoAmI is never forgotten. */
 void zkc_features_on_connected(struct zkc_features *f, enum zkc_continuity continuity);
-/* Takes whether the server has /zookeeper/config. */
+/* Records whether the server has /zookeeper/config, which indicates ZooKeeper 3.5 or later. */
 void zkc_features_on_config(struct zkc_features *f, bool exists);
-/* Call when a request of the feature has been sent. Returns whether it is the trial. */
+/* Records that a request that uses the feature has been sent. Returns true if this request is the
+ * trial, whose reply shows whether the server supports the feature. */
 bool zkc_features_on_sent(struct zkc_features *f, enum zkc_feature feature);
-/* Ends the feature's trial, if it has one. */
+/* Marks the feature as supported if a request was testing it. */
 void zkc_features_on_accepted(struct zkc_features *f, enum zkc_feature feature);
 void zkc_features_on_rejected(struct zkc_features *f, enum zkc_feature feature);
 
 bool zkc_features_lack(const struct zkc_features *f, enum zkc_feature feature);
-/* Whether a request may be sent now. has_writes: some are in flight. */
+/* Returns true if a request that uses the feature may be sent now. has_writes says that writes are
+ * in flight. */
 bool zkc_features_allow(const struct zkc_features *f, enum zkc_feature feature, bool is_write,
                         bool has_writes);
-/* Whether a request that only tests ZKC_FEATURE_3_5 is to be sent now. */
+/* Returns true if the caller should now send a request whose only purpose is to test for
+ * ZKC_FEATURE_3_5. */
 bool zkc_features_want_check(const struct zkc_features *f, bool has_writes);
 
 #endif

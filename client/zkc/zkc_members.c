@@ -33,7 +33,8 @@ static void ignore_result(void *arg, const struct zkc_result *result)
     (void)result;
 }
 
-/* An anchor may have been deleted while it had no watch. Each reply updates its anchor. */
+/* Rereads the znodes that identify the ensemble (the anchors), because one of them may have been
+ * deleted while it had no watch. Each reply updates its anchor as a side effect. */
 static void renew_anchors(struct zkc *z)
 {
     pthread_mutex_lock(&z->lock);
@@ -44,7 +45,8 @@ static void renew_anchors(struct zkc *z)
     }
 }
 
-/* A throttled read is repeated. Any other failure keeps the known members until the next connection. */
+/* Handles the reply to the read of /zookeeper/config. A throttled read is repeated. After any other
+ * failure, the known members stay in use until the next connection. */
 static void on_config(int rc, const char *text, int len, const struct Stat *stat, const void *arg)
 {
     struct zkc *z = (struct zkc *)arg;
@@ -63,8 +65,9 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     if (strcmp(list, m->list ? m->list : "") != 0) {
         log_info("zkc", "members of the ensemble: %s", list[0] ? list : "unknown");
         zkc_discovery_set_members(z->dial.discovery, list);
-        zkc_discovery_look_up(
-            z->dial.discovery); /* a probe of a silent server cannot wait for it */
+        /* Resolve the names now, because a later probe for a replacement of a silent server cannot
+         * wait for DNS. */
+        zkc_discovery_look_up(z->dial.discovery);
         m->is_unreported = true;
     }
     free(m->list);
@@ -96,7 +99,7 @@ void zkc_members_on_unwatched(struct zkc *z, const char *path)
 {
     struct zkc_members *m = &z->dial.members;
     size_t chroot_len = strlen(hosts_chroot(z->options->hosts));
-    /* With a chroot the mount's path is only the end of the server's. */
+    /* The mount's path omits the chroot, so compare it with only the end of "/zookeeper/config". */
     if (m->is_watched && chroot_len < strlen(ZOO_CONFIG_NODE) &&
         strcmp(path, &ZOO_CONFIG_NODE[chroot_len]) == 0) {
         m->is_stale = true;

@@ -3,9 +3,11 @@
 #define CLIENT_ZKC_ZKC_MEMBERS_H
 
 /*
- * Follows /zookeeper/config, and passes the members to zkc_discovery.h. It is read on each connection, regardless of the chroot,
- * because zkc_features.h needs it too. With follows_members it is watched if it names a client port.
- * A member is verified before each use (zkc_discovery_verify). I/O thread only. Private to zkc*.c.
+ * Learns the ensemble's members from /zookeeper/config, and passes them to zkc_discovery.h. The
+ * znode is read on every connection, regardless of the chroot, because zkc_features.h needs it too.
+ * If the option follows_members is set and the znode names a client port, the znode is also
+ * watched. A member is verified before each use (zkc_discovery_verify). Only the I/O thread uses
+ * this module, which is private to client/zkc.
  */
 #include <stdbool.h>
 
@@ -14,20 +16,24 @@
 struct zkc;
 
 struct zkc_members {
-    bool is_stale;   /* it is to be read */
-    bool is_watched; /* ... with a watch */
-    bool is_unreported; /* list has changed since the last on_learned */
-    size_t reported_anchors; /* their count at that time */
-    char *list;      /* owned; the last result of member_list_parse; NULL: none yet */
+    bool is_stale;      /* /zookeeper/config must be read again */
+    bool is_watched;    /* reads of /zookeeper/config set a watch */
+    bool is_unreported; /* the member list has changed since the last call of on_learned */
+    /* The number of znodes that identify the ensemble (zkc_anchors.h) at the last call of
+     * on_learned. */
+    size_t reported_anchors;
+    char *list; /* owned; the last result of member_list_parse, or NULL before the first */
 };
 
-/* Call when a connection is established. */
+/* Schedules a read of /zookeeper/config. Call it when a connection has been established. */
 void zkc_members_on_connected(struct zkc *z);
-/* Call when all watches of a path have been removed. */
+/* Call this when all watches on a path have been removed. If the path may be /zookeeper/config, the
+ * next refresh sets the watch on that znode again. */
 void zkc_members_on_unwatched(struct zkc *z, const char *path);
-/* Queues the read if one is due. The handle is connected. */
+/* Queues a read of /zookeeper/config if one is due. The handle must be connected. */
 void zkc_members_refresh(struct zkc *z, zhandle_t *zh);
-/* Calls on_learned if the members, or the number of anchors, have changed. Outside calls into the library. */
+/* Calls the on_learned callback if the members or the number of znodes that identify the ensemble
+ * (zkc_anchors.h) have changed. Do not call it from inside a libzookeeper call. */
 void zkc_members_report(struct zkc *z);
 void zkc_members_fini(struct zkc_members *m);
 

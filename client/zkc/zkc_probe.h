@@ -3,8 +3,9 @@
 #define CLIENT_ZKC_ZKC_PROBE_H
 
 /*
- * Queries one server on a separate connection. A probe can block for seconds, so only the threads of
- * zkc_discovery.h call these. The host name in the settings is taken from the address. Private to zkc*.c.
+ * Queries a single server over a separate connection. A probe can block for seconds, so only the
+ * background threads of zkc_discovery.h call these functions. They take the server's host name from
+ * the address, and ignore plan->host. The module is private to client/zkc.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,37 +17,43 @@
 struct address;
 struct connection_plan;
 
-/* Whether the server is part of a quorum: the four-letter word isro. */
+/* Sends the four-letter word isro, and returns true if the server reports that it accepts
+ * writes. */
 bool zkc_probe_is_writable(const struct address *address, const struct connection_plan *plan);
 
-/* Whether a server answers the four-letter word ruok. It does so without its disk and its leader, and also if it refuses the word. */
+/* Returns true if the server replies to the four-letter word ruok. A running server replies without
+ * waiting for its disk or its leader, and it replies even if the word is not allowed. */
 bool zkc_probe_is_alive(const struct address *address, const struct connection_plan *plan);
 
-/* Gets the ensemble's last zxid through a temporary session. It syncs with the leader first, so a lagging follower
- * reports the same as the others. 0 or -errno. */
+/* Gets the ensemble's last zxid through a temporary session. The probe syncs with the leader first,
+ * so a lagging follower reports the same zxid as the other servers. Returns 0 or -errno. */
 int zkc_probe_zxid(const struct address *address, const struct connection_plan *plan,
                    int64_t *zxid);
 
-/* What only the mount's own ensemble knows. */
+/* The facts that only the mount's own ensemble knows, against which a probe verifies a server. */
 struct zkc_evidence {
     struct zkc_anchors anchors;
-    clientid_t session; /* id 0: none */
+    clientid_t session; /* the mount's session; its ID is 0 if there is none */
     int session_timeout_ms;
     bool allows_read_only;
 };
 
-/* Both take over fd, a socket that is connected to the address, and return 0 if the server belongs to the mount's ensemble.
- * Otherwise they return an error of zkc_rotation.h.
- *
- * The first looks for any of the anchors, in a temporary session. */
+/* Verifies a server by looking up the znodes in evidence->anchors in a temporary session. Takes
+ * ownership of fd, a socket that is connected to the address. Returns 0 if one of the znodes
+ * matches, which shows that the server belongs to the mount's ensemble. Otherwise it returns an
+ * errno or a ZKC_ROTATION_* error. */
 int zkc_probe_anchors(int fd, const struct address *address, const struct connection_plan *plan,
                       const char *chroot, const struct zkc_evidence *evidence);
-/* The second resumes the session, and disconnects. "Expired" proves nothing, because any other ensemble says so too. */
+/* Verifies a server by resuming the mount's session and disconnecting again. Takes ownership of fd,
+ * and returns the same values as zkc_probe_anchors. A reply that the session has expired proves
+ * nothing, because any other ensemble would send that reply too. */
 int zkc_probe_session(int fd, const struct address *address, const struct connection_plan *plan,
                       const struct zkc_evidence *evidence);
 
-/* Checks that a quorum serves at the address: a temporary session syncs with the leader. A learned server must also have one
- * of the anchors. Calls on_success before it closes the session, which takes another transaction. */
+/* Checks that the server at the address has a working quorum, by opening a temporary session that
+ * syncs with the leader. A server learned from the member list must also have one of the znodes in
+ * evidence->anchors. The probe calls on_success before it closes the session, because closing takes
+ * another transaction. */
 void zkc_probe_quorum(const struct address *address, const struct connection_plan *plan,
                       const char *chroot, const struct zkc_evidence *evidence,
                       void (*on_success)(void *arg), void *arg);

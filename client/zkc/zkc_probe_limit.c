@@ -3,7 +3,8 @@
 
 #include "common/assert.h"
 
-/* A lease has time for four probes. A series of 12 meets one server of three with a chance of 99 %. */
+/* The deadline for confirming a lock leaves time for four probes. Behind a load balancer with three
+ * servers, a series of 12 ruok probes reaches a particular server with a probability of 99%. */
 enum { PROBES_MAX = 4, SERIES_LENGTH = 12, RUOK_LATE_MS = 100 };
 
 static bool is_ruok_late(const struct zkc_probe_limit *l, int64_t now_ms)

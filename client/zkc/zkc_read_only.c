@@ -7,7 +7,8 @@
 #include "client/zkc/zkc_probe.h"
 #include "client/zkc/zkc_session.h"
 
-/* Between two searches; the first pause, doubled each time. */
+/* The pause between two searches for a writable server starts at SEEK_MS, and doubles up to
+ * SEEK_MS_MAX. */
 enum { SEEK_MS = 200, SEEK_MS_MAX = 60000 };
 
 void zkc_read_only_begin(struct zkc_read_only *r)
@@ -20,7 +21,7 @@ void zkc_read_only_begin(struct zkc_read_only *r)
 static void on_alive(void *arg, const struct zkc_result *result)
 {
     (void)arg;
-    (void)result; /* that there is one is all */
+    (void)result; /* the request only keeps the session alive, so its result does not matter */
 }
 
 void zkc_read_only_keep_alive(struct zkc *z, zhandle_t *zh)

@@ -35,12 +35,14 @@ static void give_up_history(struct zkc *z, int64_t theirs, int64_t ours)
     zkc_session_give_up(z, "session abandoned after a zxid regression");
 }
 
-/* ---- no session ------------------------------------------------------------------------------------------- */
+/* ---- servers that refuse the session --------------------------------------------------------- */
 
-/* Between two questions; answers after which the session is taken over. */
+/* ASK_PAUSE_MS is the time between two zxid probes. After ANSWERS_MAX probe results, a new
+ * libzookeeper handle resumes the session. */
 enum { ASK_PAUSE_MS = 3000, ANSWERS_MAX = 2 };
 
-/* A quorum has just committed this zxid. Whether the mount has seen a later one, and has given up what it knows. */
+/* Compares the mount's highest zxid with a zxid that a quorum has just committed. If the mount is
+ * ahead, the function abandons the session and returns true. */
 static bool is_ahead_of(struct zkc *z, int64_t zxid)
 {
     pthread_mutex_lock(&z->lock);
@@ -69,9 +71,11 @@ void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
     }
 }
 
-/* ---- a server that denies the mount ------------------------------------------------------------------------- */
+/* ---- a server that denies the mount access --------------------------------------------------- */
 
-/* One server can see the host from an address outside an ip ACL. It consumes the watches of what it denies, and sends no event. */
+/* Remembers a path that the server did not permit the mount to read. One server may see this host
+ * under an address that an ip ACL does not allow. Such a server discards the watches on the znodes
+ * that it denies, and sends no event. */
 static void note_denied(struct zkc *z, const char *path)
 {
     pthread_mutex_lock(&z->lock);
@@ -116,12 +120,12 @@ static void check_denied(struct zkc *z)
     free(path);
 }
 
-/* ---- the witnesses ---------------------------------------------------------------------------------------- */
+/* ---- checking recent changes after a reconnect ----------------------------------------------- */
 
 struct check {
     struct zkc *zkc;
     int64_t session_id;
-    struct zkc_witnesses witnesses; /* as they were at the reconnect, the newest first */
+    struct zkc_witnesses witnesses; /* a copy taken at the reconnect, sorted newest first */
     size_t at;
 };
 

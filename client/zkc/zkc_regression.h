@@ -3,16 +3,20 @@
 #define CLIENT_ZKC_ZKC_REGRESSION_H
 
 /*
- * Detects a zxid regression: the ensemble was restored from a backup or rebuilt, and has lost changes that this mount has
- * seen. The mount then abandons its session as if it had expired, and rereads everything in a new one.
+ * Detects that the ensemble's zxid has gone backwards: the ensemble was restored from a backup or
+ * rebuilt, and has lost changes that this mount has seen. The mount then abandons its session as if
+ * it had expired, and rereads everything in a new session.
  *
- * A lagging server proves nothing. The evidence is one of:
+ * A server that merely lags proves nothing, so the module requires one of two kinds of evidence:
  *
- *      reconnected       a recent change that the mount has seen is missing (zkc_witnesses.h). A server never accepts
- *                        a session that is ahead of it
- *      session refused   a quorum commits a new transaction with a zxid below the highest that the mount has seen
+ *   - The mount has reconnected, and a recent change that it has seen is missing
+ *     (zkc_witnesses.h). Lag cannot explain this, because a server never accepts a client
+ *     that is ahead of it.
+ *   - The servers refuse the session, and a quorum commits a new transaction whose zxid is
+ *     below the highest zxid that the mount has seen.
  *
- * A new session always trusts what it reads: see zxid_regression.h. Private to zkc*.c.
+ * A new session always trusts what it reads (see zxid_regression.h). The module is private to
+ * client/zkc.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,29 +27,38 @@ struct Stat;
 struct zkc;
 
 struct zkc_regression {
-    int64_t zxid;                   /* highest seen in an answer */
-    struct zkc_witnesses witnesses; /* of this session */
-    char *denied; /* owned; a witness that the mount could not read after a reconnect; NULL: none */
+    int64_t zxid;                   /* the highest zxid seen in the Stat of a reply */
+    struct zkc_witnesses witnesses; /* the recently changed znodes that this session has seen */
+    /* The path of a recently changed znode that the mount was not permitted to read after a
+     * reconnect, or NULL. The string is owned. */
+    char *denied;
 };
 
-/* State of the probing while servers refuse the session. */
+/* The state of the zxid probes that run while the servers refuse the session. */
 struct zkc_refusal {
-    int64_t asked_ms; /* time of the last zxid probe; 0: never */
-    unsigned answers; /* probe results since the last connection */
+    int64_t asked_ms; /* time of the last zxid probe, or 0 if there was none */
+    unsigned answers; /* the number of probe results since the last connection */
 };
 
-/* Records the Stat of a reply. */
+/* Records the Stat from a reply, so that a later check can detect that the ensemble has lost the
+ * change. */
 void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
-/* After a reconnect, checks that the recorded changes still exist. That takes one read, and one more for each witness that
- * has changed since. The replies arrive on the I/O thread. */
+/* Checks after a reconnect that the changes which the mount has seen still exist. This takes one
+ * read, plus one more for each recorded znode that has changed again since. The replies arrive on
+ * the I/O thread. */
 void zkc_regression_check(struct zkc *z);
-/* A server refuses, without giving a reason, a client whose zxid is ahead of its own. It may only be lagging, and then
- * another server accepts the client. If none has for a whole session timeout, a fresh session probes the ensemble's zxid:
- * 
- *      no reply             there is no quorum; nothing is known
- *      lower than ours      a quorum has just committed it: a regression
- *      higher than ours     if the session is still refused after two such probes, the library has seen a later zxid
- *                           that never reached zkc. A new handle, which has seen none, takes the session over */
+/*
+ * Finds out why the servers refuse the session. A server refuses a client whose zxid is ahead of
+ * its own, and gives no reason. That server may only be lagging, and then another server accepts
+ * the client. If no server has accepted it for a whole session timeout, a temporary session probes
+ * the ensemble's zxid, with one of these results:
+ *
+ *   - No reply: there is no quorum, so nothing is known.
+ *   - A zxid lower than the mount's: a quorum has just committed it, so changes were lost.
+ *   - Any other zxid: if the session is still refused after two such probes, libzookeeper has
+ *     seen a later zxid that it never passed on. A new handle, which has seen no zxid, then
+ *     resumes the session.
+ */
 void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms);
 
 #endif

@@ -9,14 +9,14 @@
 #include "common/xalloc.h"
 
 enum {
-    HOST_MS = 500,     /* for a host to accept the connection, in the first round */
-    SESSION_MS = 2000, /* for its server to give the session after that */
-    PAUSE_MS = 25,     /* after the first round */
+    HOST_MS = 500,     /* the timeout for the TCP connect in the first round of attempts */
+    SESSION_MS = 2000, /* the additional time for the session handshake */
+    PAUSE_MS = 25,     /* the pause after the first failed round of attempts */
     PAUSE_MS_MAX = 1000,
     DOUBLINGS_MAX = 6,
-    REST_MS = 1000, /* after a login that was refused; doubled with each one more */
+    REST_MS = 1000, /* the backoff after a refused login; doubles with each further refusal */
     REST_MS_MAX = 30000,
-    SHORT_MS = 50, /* a connection that ends sooner is a failed attempt */
+    SHORT_MS = 50, /* a connection that ends sooner than this counts as a failed attempt */
 };
 
 void zkc_rotation_fini(struct zkc_rotation *l)
@@ -59,7 +59,8 @@ void zkc_rotation_prefer(struct zkc_rotation *l, const char *address)
     if (target) {
         target->failed = 0;
         target->error = 0;
-        /* The rest of the round is this one alone, so that no given address precedes a learned one. */
+        /* If the preferred address is a learned one, mark all other addresses as tried. Otherwise
+         * the configured addresses would be tried before it. */
         for (size_t i = 0; target->address.is_learned && i < l->count; i++) {
             l->targets[i].is_tried = true;
         }
@@ -76,7 +77,7 @@ void zkc_rotation_repeat(struct zkc_rotation *l)
     l->resume_ms = 0;
 }
 
-/* Doubled with each round that has failed. */
+/* Returns ms, doubled once for each failed round of attempts, but at most DOUBLINGS_MAX times. */
 static int longer(const struct zkc_rotation *l, int ms)
 {
     return ms << (l->rounds < DOUBLINGS_MAX ? l->rounds : DOUBLINGS_MAX);
@@ -121,7 +122,8 @@ static struct zkc_target *find_next(struct zkc_rotation *l, int64_t now_ms)
     return next;
 }
 
-/* When the first address has rested; there is one. */
+/* Returns the earliest time at which the backoff of an address ends. The rotation must not be
+ * empty. */
 static int64_t end_of_rest(const struct zkc_rotation *l)
 {
     int64_t end_ms = INT64_MAX;
@@ -187,7 +189,9 @@ void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms)
     }
 }
 
-/* It has no part in a round, so that the others' pauses are not longer for it. */
+/* Starts the backoff of an address after a refused login or a failed verification. The attempt does
+ * not count towards the current round, so that it does not lengthen the pauses for the other
+ * addresses. */
 static void begin_rest(struct zkc_target *target, int64_t now_ms)
 {
     int rest_ms = REST_MS << (target->refused < DOUBLINGS_MAX ? target->refused : DOUBLINGS_MAX);

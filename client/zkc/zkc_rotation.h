@@ -3,15 +3,19 @@
 #define CLIENT_ZKC_ZKC_ROTATION_H
 
 /*
- * Server rotation with backoff: selects the next address, sets the timeout of the attempt, and records why each failed.
- * Pure: time is an argument. Private to zkc*.c.
+ * Rotates through the servers' addresses with backoff. The module selects the next address, sets
+ * the timeout of the connection attempt, and records why each address failed. It does no I/O, takes
+ * the time as an argument, and is private to client/zkc.
  *
- *      round           tries each address once: given before learned ones, then least recently failed first;
- *                      those that last timed out come after all others
- *      round backoff   follows a failed round, and grows with each
- *      login backoff   an address whose server rejects the login, or is unverified, is skipped for up to 30 seconds
+ * A "round" tries each address once. Configured addresses come before those learned from the member
+ * list, and within each group the address that failed least recently comes first. Addresses whose
+ * last attempt timed out come after all others.
  *
- * The connect timeout is 500 ms in the first round and doubles with each, so that a slow or distant server is reached too.
+ * A pause follows each failed round, and grows from round to round. In addition, an address is
+ * skipped for up to 30 seconds if its server rejects the login or cannot be verified.
+ *
+ * The connect timeout is 500 ms in the first round and doubles with each round, so that a slow or
+ * distant server can be reached too.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,8 +25,10 @@
 
 struct buf;
 
-/* Errors in addition to errno values: the server closed the connection without replying; it rejected the login, or
- * requires one (which shows only after connecting); it is a learned one, and may belong to another ensemble. */
+/* Reasons for a failed connection attempt, in addition to errno values. REFUSES_SESSION means that
+ * the server closed the connection without replying. REFUSES_LOGIN means that the server rejected
+ * the login, or that it requires a login, which shows only after connecting. UNVERIFIED means that
+ * a server learned from the member list may belong to another ensemble. */
 enum {
     ZKC_ROTATION_REFUSES_SESSION = -1,
     ZKC_ROTATION_REFUSES_LOGIN = -2,
@@ -31,51 +37,63 @@ enum {
 
 struct zkc_target {
     struct address address;
-    uint64_t failed;  /* which failure was its last one; 0: none */
-    bool is_tried;    /* in this round */
-    int error;        /* of the last failure */
-    unsigned refused; /* logins in a row */
+    /* The sequence number of this address's last failure, or 0 if it has not failed. */
+    uint64_t failed;
+    bool is_tried;    /* the address has been tried in the current round */
+    int error;        /* the error of the last failure */
+    unsigned refused; /* the number of consecutive refused logins or failed verifications */
     int64_t backoff_until_ms;
 };
 
 struct zkc_rotation {
     struct zkc_target *targets; /* owned */
     size_t count;
-    size_t current;    /* that is, or was last, tried */
-    uint64_t failures; /* so far */
-    unsigned rounds;   /* that have failed since a connection has lasted */
-    int64_t resume_ms; /* not before */
-    int64_t since_ms;  /* when the current one was tried, or connected */
+    size_t current;    /* index of the address that is being tried, or was tried last */
+    uint64_t failures; /* the total number of failures so far */
+    unsigned rounds;   /* the number of failed rounds since the last stable connection */
+    int64_t resume_ms; /* no attempt starts before this time */
+    int64_t since_ms;  /* when the current attempt started, or when it connected */
     bool is_connected;
 };
 
 void zkc_rotation_fini(struct zkc_rotation *l);
-/* Makes these the addresses. What is known of those that stay is kept; new ones are tried first. */
+/* Replaces the list of addresses. An address that was already in the list keeps its failure
+ * history. A new address counts as never having failed, which moves it ahead in the order of
+ * attempts. */
 void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count);
-/* Makes this address the next one, if it is there still. */
+/* Gives the address priority for the next attempt, if it is still in the rotation. */
 void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
-/* Makes the last address the next one, without a pause. */
+/* Makes the next attempt use the same address as the last attempt, without a pause. */
 void zkc_rotation_repeat(struct zkc_rotation *l);
-/* Call when the credentials have changed: ends every login backoff. */
+/* Ends the backoff of every address that refused the login. Call it when the credentials have
+ * changed. */
 void zkc_rotation_reset_backoff(struct zkc_rotation *l);
-/* The address to be tried now; NULL: none for *wait_ms, -1: none before there are addresses. */
+/* Returns the address to try now. Returns NULL if no address may be tried for another *wait_ms,
+ * which is -1 if the rotation has no addresses. */
 const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms);
-/* Time left for the current attempt: first for the TCP connect, then for the session handshake. */
+/* Returns the time left for the current connection attempt. Once the TCP connection is established
+ * (is_host_there), the limit is extended for the session handshake. */
 int zkc_rotation_left_ms(const struct zkc_rotation *l, int64_t now_ms, bool is_host_there);
-/* The current address has been verified: the timeout starts again for the connection itself. */
+/* Records that the current server has been verified, and restarts the timeout for the actual
+ * connection. */
 void zkc_rotation_note_verified(struct zkc_rotation *l, int64_t now_ms);
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
-/* The attempt has failed, or the connection has ended. */
+/* Records that the connection attempt has failed, or that the connection has ended. */
 void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);
-/* Returns a given or a learned address other than the current one, each in its turn, or NULL. If there is no other given
- * one, returns the current one, which may be a load balancer's. */
+/* Returns an address other than the current address, or NULL. is_learned selects between learned
+ * and configured addresses, and successive values of turn cycle through the candidates. If a
+ * configured address is wanted and the current address is the only candidate, the function returns
+ * it, because it may be a load balancer. */
 const struct address *zkc_rotation_find_alternative(const struct zkc_rotation *l, bool is_learned,
                                                     unsigned turn);
-/* An address whose server has given no session at the last try, NULL: none has. */
+/* Returns an address whose server refused the session at the last attempt, or NULL if there is
+ * none. */
 const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l);
-/* Whether nothing else is wrong with any given address than that its server refuses our login. */
+/* Returns true if a server has refused the login, and every configured address last failed for that
+ * reason. */
 bool zkc_rotation_is_login_refused(const struct zkc_rotation *l);
-/* Appends what is wrong with each address: "zk1:2181 (10.0.0.1:2181): Connection refused". */
+/* Appends the last error of each address to out, for example "zk1:2181 (10.0.0.1:2181): Connection
+ * refused". */
 void zkc_rotation_describe(const struct zkc_rotation *l, struct buf *out);
 
 #endif

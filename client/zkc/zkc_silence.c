@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/zkc/zkc_silence.h"
 
-/* A mount with keep_trying waits one second for its first session. */
+/* These times are short because a mount with keep_trying waits only one second for its first
+ * session. */
 enum { ATTEMPT_PROBE_MS = 200, ATTEMPT_GRACE_MS = 100 };
 
 static void take_results(struct zkc_silence *s, const struct zkc_silence_input *in, int64_t now_ms)
@@ -22,7 +23,8 @@ enum zkc_silence_action zkc_silence_step(struct zkc_silence *s, const struct zkc
                                          int64_t now_ms, int *wait_ms)
 {
     const struct zkc_silence_timing *t = &in->timing;
-    /* The request may be behind a large value on a slow link. */
+    /* On a slow link the request may be queued behind a large value, so a shrinking send queue
+     * counts as progress. */
     bool is_uploading = in->unsent_bytes > 0 && in->unsent_bytes < s->unsent_bytes;
     if (in->since_ms != s->since_ms) {
         *s = (struct zkc_silence){ .since_ms = in->since_ms, .due_ms = in->since_ms + t->probe_ms };

@@ -13,25 +13,28 @@
 #include "client/reply_headers.h"
 #include "client/libzookeeper/transport.h"
 
-/* Requests, and what they take. */
+/* The opcodes of the inserted requests, and the addWatch mode for a recursive watch. */
 enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
-/* No request of its own: REMOVE_WATCHES of the children of a tree that is watched. */
+/* This is not a real opcode. It marks a batch of REMOVE_WATCHES requests for the children of a
+ * znode that has a recursive watch. */
 enum { THIN_WATCHES = -REMOVE_WATCHES };
 
-/* A setWatches grows no further beyond this size, so that it passes any jute.maxbuffer that its reads pass. */
+/* No more paths are added to a setWatches request once it reaches SERIES_BYTES, so that it stays
+ * within any jute.maxbuffer that the reads themselves fit in. */
 enum { SERIES_BYTES = 8192, SERIES_PAUSE_MS = 600000 };
 
 struct tree {
-    struct hlink link; /* first */
-    bool is_confirmed; /* the server has said so; else it is asked */
+    struct hlink link; /* must be the first field */
+    /* The server has confirmed the recursive watch; false while the request is pending. */
+    bool is_confirmed;
     char path[];
 };
 
-/* Of a child. */
+/* A watch event for a child of a directory that a recursive watch covers. */
 struct event {
     struct list link;
     int type;
-    char *name; /* in path, behind that of its directory */
+    char *name; /* the child's name, which is stored in path[] after the directory's path */
     char path[];
 };
 
@@ -64,9 +67,10 @@ void zkc_trees_fini(struct zkc_trees *t)
     forget_all(t);
 }
 
-/* ---- which there are ------------------------------------------------------------------------------------- */
+/* ---- the table of recursive watches ---------------------------------------------------------- */
 
-/* Those of an earlier connection have ended with it. */
+/* Empties the table if it belongs to an earlier connection, because recursive watches end with
+ * their connection. */
 static void forget_earlier_locked(struct zkc *z)
 {
     struct zkc_trees *t = &z->trees;
@@ -99,7 +103,7 @@ static void forget_locked(struct zkc *z, const char *path)
     }
 }
 
-/* Whether the path is a child of one whose tree the server watches. */
+/* Returns true if the path's parent has a recursive watch that the server has confirmed. */
 static bool is_child_locked(struct zkc *z, const char *path, size_t len)
 {
     size_t parent = len;
@@ -113,12 +117,13 @@ static bool is_child_locked(struct zkc *z, const char *path, size_t len)
 bool zkc_trees_cover_locked(struct zkc *z, const char *path)
 {
     size_t len = strlen(path);
-    /* Apache's servers before 3.9 have one kind of watch for a path, that of the last request: so the path of a tree is
-     * read without one as soon as the tree's has been asked for. */
+    /* Apache's servers before 3.9 keep only one kind of watch per path, the kind that was requested
+     * last. So reads of the watched directory itself must stop setting watches as soon as the
+     * recursive watch has been requested. */
     return z->trees.table.count > 0 && (find_locked(z, path, len) || is_child_locked(z, path, len));
 }
 
-/* ---- requests -------------------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static void put_int(struct buf *b, int32_t value)
 {
@@ -126,14 +131,15 @@ static void put_int(struct buf *b, int32_t value)
     buf_append(b, &bytes, sizeof(bytes));
 }
 
-/* Of all that has been put behind it. */
+/* Fills in the length prefix at offset `at` with the number of bytes that follow it in the
+ * buffer. */
 static void set_length(struct buf *b, size_t at)
 {
     uint32_t len = htonl((uint32_t)(buf_readable(b) - at - sizeof(len)));
     memcpy(b->data + at, &len, sizeof(len));
 }
 
-/* Puts the path as the server knows it. */
+/* Appends the path as the server knows it, that is, with the chroot in front. */
 static void put_text(const struct zkc *z, struct buf *b, const char *path)
 {
     const char *chroot = strchr(z->options->hosts, '/');
@@ -149,7 +155,8 @@ static void put_path(const struct zkc *z, struct buf *b, const char *path)
     set_length(b, at);
 }
 
-/* Returns where its length stands, for set_length. */
+/* Appends a request header. Returns the offset of the length prefix, which the caller passes to
+ * set_length. */
 static size_t begin_request(struct buf *b, int type)
 {
     size_t at = buf_readable(b);
@@ -159,7 +166,7 @@ static size_t begin_request(struct buf *b, int type)
     return at;
 }
 
-/* addWatch and removeWatches: a path, and a kind of watch. */
+/* Appends an addWatch or removeWatches request. Both consist of a path and a kind of watch. */
 static void put_request(const struct zkc *z, struct buf *b, int type, const char *path, int kind)
 {
     size_t at = begin_request(b, type);
@@ -170,7 +177,8 @@ static void put_request(const struct zkc *z, struct buf *b, int type, const char
 
 static bool insert_locked(struct zkc *z, const void *requests, size_t len)
 {
-    /* With a new connection the library begins with watches, which would come behind ours. */
+    /* Flush libzookeeper's queue first. On a new connection it starts with the library's own
+     * setWatches, which must not be sent after the inserted requests. */
     libzookeeper_flush(z->zh, 0);
     return transport_insert(z->io.socket, requests, len);
 }
@@ -178,11 +186,12 @@ static bool insert_locked(struct zkc *z, const void *requests, size_t len)
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
 {
     if (call->connection != z->connections) {
-        return ZBADARGUMENTS; /* what watches there are is another matter by now */
+        /* The call was made for an earlier connection, whose watches were different. */
+        return ZBADARGUMENTS;
     }
     const struct tree *tree = find_locked(z, call->path, strlen(call->path));
     if (call->mode == THIN_WATCHES && !(tree && tree->is_confirmed)) {
-        return ZBADARGUMENTS; /* nothing would stand in for them */
+        return ZBADARGUMENTS; /* no recursive watch would replace the removed watches */
     }
     if (call->mode == ADD_WATCH && !tree) {
         size_t bytes = strlen(call->path) + 1;
@@ -193,7 +202,7 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
     return insert_locked(z, call->data, (size_t)call->len) ? ZOK : ZBADARGUMENTS;
 }
 
-/* Registers a watch with the library alone. */
+/* Registers a watch in libzookeeper's table only, without sending a request to the server. */
 static void register_watch(struct zkc *z, const char *path, watcher_fn watcher,
                            enum libzookeeper_watch kind)
 {
@@ -219,12 +228,14 @@ void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct
     }
 }
 
-/* Sets a child watch on each of the count encoded paths, and with has_data a data watch too. */
+/* Sends a setWatches request that sets a child watch on each of the count encoded paths, and also a
+ * data watch if has_data is true. Returns false if the request cannot be sent now. */
 static bool set_watches_locked(struct zkc *z, const struct buf *paths, int32_t count, bool has_data)
 {
     struct buf b = BUF_EMPTY;
     size_t at = begin_request(&b, SET_WATCHES);
-    put_int(&b, INT32_MAX); /* relativeZxid is INT64_MAX: no past change fires a watch */
+    /* These two ints set relativeZxid to INT64_MAX, so that no past change fires a watch. */
+    put_int(&b, INT32_MAX);
     put_int(&b, -1);
     put_int(&b, has_data ? count : 0); /* dataWatches */
     buf_append(&b, paths->data, has_data ? buf_readable(paths) : 0);
@@ -252,7 +263,7 @@ bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn
     return is_sent;
 }
 
-/* ---- watches for a series of getACL ---------------------------------------------------------------------- */
+/* ---- watches for a series of getACL requests ------------------------------------------------- */
 
 bool zkc_trees_watch_series_locked(struct zkc *z, struct zkc_call *first, size_t followers)
 {
@@ -289,13 +300,15 @@ void zkc_trees_check_watches_locked(struct zkc *z, const struct zkc_call *call,
     if (result->rc == ZNONODE) {
         return;
     }
-    /* Also after a failure, because the library removes only the watches that it knows. */
+    /* Register the watches even if the getACL failed, because libzookeeper can remove only the
+     * watches that it knows about. */
     register_watch(z, call->path, watcher, LIBZOOKEEPER_DATA_WATCH);
     register_watch(z, call->path, watcher, LIBZOOKEEPER_CHILD_WATCH);
     if (result->rc != ZOK) {
         return;
     }
-    /* A change between the two requests has used up a watch, and the library has dropped the event. */
+    /* If the znode changed between the setWatches and the getACL, a watch may have fired already,
+     * and libzookeeper would have dropped the event. */
     bool may_have_fired = zkc_newest_zxid(result->stat) > call->watched_zxid;
     if (may_have_fired || atomic_load(&z->trees.refusals) != call->refusals) {
         *result = (struct zkc_result){ .rc = ZBADARGUMENTS };
@@ -309,9 +322,10 @@ void zkc_trees_pause_series_locked(struct zkc *z)
     z->trees.series_ms = clock_now_ms() + SERIES_PAUSE_MS;
 }
 
-/* ---- answers --------------------------------------------------------------------------------------------- */
+/* ---- replies --------------------------------------------------------------------------------- */
 
-/* An event of the tree's watch, of which the library tells only if it has been asked about the child. */
+/* Queues an event that a recursive watch has raised for a child. libzookeeper would report the
+ * event only if it had a watch of its own on that child. */
 static void note_event(struct zkc *z, const struct reply_header_fields *head)
 {
     const char *chroot = strchr(z->options->hosts, '/');
@@ -321,13 +335,14 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
         dir_len--;
     }
     if (dir_len <= skip || dir_len == head->path_len) {
-        return; /* the mount's root, or none */
+        return; /* the event is for the mount's root, or its path names no child */
     }
     const char *path = head->path + skip;
     size_t name_at = dir_len - skip;
     dir_len = name_at > 1 ? name_at - 1 : 1;
     pthread_mutex_lock(&z->lock);
-    /* Delete events before the confirmation may be those of restored watches, two for one znode. Counting both would hide
+    /* Ignore delete events until the server has confirmed the recursive watch. They may come from
+     * restored one-shot watches, which can send two events for one znode. Counting both would hide
      * another change (listing_delta.h). */
     const struct tree *t = find_locked(z, path, dir_len);
     bool is_below = (t && (t->is_confirmed || head->event_type != ZOO_DELETED_EVENT)) ||
@@ -347,7 +362,8 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
 void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head)
 {
     if (head->xid == 0) {
-        /* The first one, in which something else stands there. */
+        /* This is the ConnectResponse of a new connection, which has other data in place of a
+         * zxid. */
         atomic_store(&z->trees.heard_zxid, 0);
     } else if (head->zxid > atomic_load(&z->trees.heard_zxid)) {
         atomic_store(&z->trees.heard_zxid, head->zxid);
@@ -355,7 +371,9 @@ void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head)
     if (head->path && head->event_type != ZOO_CHILD_EVENT) {
         note_event(z, head);
     } else if (head->xid == TRANSPORT_OWN_XID && head->err != ZOK && head->err != ZNOWATCHER) {
-        atomic_fetch_add(&z->trees.refusals, 1); /* those of children may be gone already */
+        /* ZNOWATCHER does not count as a refusal, because the watches on children may already be
+         * gone. */
+        atomic_fetch_add(&z->trees.refusals, 1);
         atomic_fetch_add(&z->trees.rejections, head->err != ZTHROTTLEDOP);
     }
 }
@@ -370,13 +388,15 @@ void zkc_trees_dispatch_events(struct zkc *z)
     }
 }
 
-/* ---- calls ----------------------------------------------------------------------------------------------- */
+/* ---- calls ----------------------------------------------------------------------------------- */
 
 struct tree_request {
     struct zkc *z;
-    unsigned refusals; /* before, as the next */
+    /* The values of trees.refusals and trees.rejections when the request was submitted. */
+    unsigned refusals;
     unsigned rejections;
-    char *path;        /* owned; of the tree that is to be watched; NULL: none is */
+    /* Owned; the path for which a recursive watch is requested, or NULL for other requests. */
+    char *path;
     zkc_done_fn done;
     void *arg;
 };
@@ -391,7 +411,8 @@ static void on_request_done(void *arg, const struct zkc_result *answer)
     if (is_refused) {
         result.rc = ZUNIMPLEMENTED;
     } else if (atomic_load(&z->trees.refusals) != e->refusals) {
-        result.rc = ZTHROTTLEDOP; /* this request, or a setWatches just before it */
+        /* The server throttled this request, or a setWatches just before it. */
+        result.rc = ZTHROTTLEDOP;
     }
     if (e->path) {
         pthread_mutex_lock(&z->lock);

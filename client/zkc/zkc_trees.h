@@ -3,22 +3,26 @@
 #define CLIENT_ZKC_ZKC_TREES_H
 
 /*
- * Persistent recursive watches (ZooKeeper 3.6 and later): one watch for a directory instead of one per znode.
- * libzookeeper does not support them, so the requests are inserted between the library's own (transport.h). The library
- * discards their replies; an exists request sent after them signals completion. Private to zkc*.c.
+ * Implements persistent recursive watches (ZooKeeper 3.6 and later), so that a directory needs one
+ * watch instead of one per znode. libzookeeper does not support them, so this module inserts the
+ * requests between the library's own requests (transport.h). The library discards their replies, so
+ * an exists request that is sent after them signals their completion. The module is private to
+ * client/zkc.
  *
- *      state                            watches in the library   watches on the server
- *      initially and after a reconnect  one per znode            one per znode
- *      after zkc_watch_tree             one per znode            recursive, and one per znode
- *      after zkc_thin_watches           one per znode            recursive only; reads add none
+ *     state                            watches in the library   watches on the server
+ *     initially and after a reconnect  one per znode            one per znode
+ *     after zkc_watch_tree             one per znode            recursive, and one per znode
+ *     after zkc_thin_watches           one per znode            recursive only; reads add none
  *
- * The library treats an event of the recursive watch as that of the znode's one-shot watch: it delivers the event and
- * drops the watch. After a reconnect it restores the watches in its table, which reports the changes missed meanwhile.
+ * The library treats an event of the recursive watch as an event of the znode's one-shot watch: it
+ * delivers the event and drops the watch. After a reconnect it restores the watches in its table,
+ * and the server then reports the changes that were missed.
  *
- * setWatches is inserted in the same way. It sets one-shot watches for many znodes at once, on every server, so that a getACL is
- * the only request that each of them needs:
+ * The module inserts setWatches requests in the same way. On any version of the server, one such
+ * request sets one-shot watches on many znodes, so that each znode then needs only a getACL
+ * request:
  *
- *      setWatches of a, b, c --> getACL a --> getACL b --> getACL c
+ *     setWatches of a, b, c --> getACL a --> getACL b --> getACL c
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -36,37 +40,51 @@ struct zkc_call;
 struct zkc_result;
 
 struct zkc_trees {
-    struct htable table;   /* by zkc's lock: those that this connection has */
-    uint64_t connection;   /* by zkc's lock: which one that is */
-    int64_t
-        series_ms; /* by zkc's lock: monotonic; zkc_trees_watch_series_locked fails until then */
-    atomic_uint refusals;  /* requests of this kind that a server has refused */
-    atomic_uint rejections;     /* those among them that were not merely throttled */
-    _Atomic int64_t heard_zxid; /* highest in a reply header; earlier events have arrived */
-    struct list events;    /* the I/O thread's: struct event */
+    /* The recursive watches of the current connection; protected by zkc's lock. */
+    struct htable table;
+    /* The number of the connection that the table belongs to; protected by zkc's lock. */
+    uint64_t connection;
+    /* Until this monotonic time, no setWatches request is sent for getACL calls. The field is
+     * protected by zkc's lock. */
+    int64_t series_ms;
+    atomic_uint refusals;   /* counts the inserted watch requests that a server has refused */
+    atomic_uint rejections; /* counts the refusals that were not caused by throttling */
+    /* The highest zxid seen in a reply header. The watch events for all earlier changes have
+     * arrived. */
+    _Atomic int64_t heard_zxid;
+    struct list events; /* undelivered events (struct event); only the I/O thread uses the list */
 };
 
 void zkc_trees_init(struct zkc_trees *t);
 void zkc_trees_fini(struct zkc_trees *t);
-/* Records what the library does not report: refused watch requests, and events for children. I/O thread only. */
+/* Records what libzookeeper does not report: refused watch requests, and the events that a
+ * recursive watch raises for children. Only the I/O thread may call it. */
 void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head);
-/* Delivers the recorded events. I/O thread only, outside calls into the library. */
+/* Delivers the recorded events to the on_child callback. Only the I/O thread may call it, and not
+ * from inside a libzookeeper call. */
 void zkc_trees_dispatch_events(struct zkc *z);
-/* Whether a recursive watch covers the path, so that a read need not set a watch on the server. */
+/* Returns true if a recursive watch covers the path, so that a read does not need to set a watch on
+ * the server. */
 bool zkc_trees_cover_locked(struct zkc *z, const char *path);
-/* After a read of a znode that a recursive watch covers, registers further watches in the library only: a data watch,
- * and a child watch if the znode has no children. I/O thread only. */
-void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat, watcher_fn watcher);
-/* Sets a child watch by setWatches, which unlike getChildren transfers no names. False: the request cannot be sent now. */
+/* Registers watches in libzookeeper only, after a read of a znode that a recursive watch covers. It
+ * adds a data watch if the read was a getACL, and a child watch if the znode has no children. Only
+ * the I/O thread may call it. */
+void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat,
+                        watcher_fn watcher);
+/* Sets a child watch with a setWatches request, which unlike getChildren does not transfer the
+ * children's names. Returns false if the request cannot be sent now. */
 bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher);
-/* Sends a setWatches for a watching getACL, and for those that follow it directly among the first parked calls, up to followers.
- * It sets follows_watches in each. False: the request cannot be sent now. */
+/* Sends one setWatches request for a series of getACL calls that want watches. The series consists
+ * of `first` and of up to `followers` such calls from the head of the queue of unsent calls. Sets
+ * follows_watches in each call of the series. Returns false if the request cannot be sent now. */
 bool zkc_trees_watch_series_locked(struct zkc *z, struct zkc_call *first, size_t followers);
-/* Completes the result of a call with follows_watches, and registers its watches in the library. I/O thread only. */
+/* Completes the result of a getACL call whose watches were set by a preceding setWatches, and
+ * registers those watches in libzookeeper. Only the I/O thread may call it. */
 void zkc_trees_check_watches_locked(struct zkc *z, const struct zkc_call *call,
                                     struct zkc_result *result, watcher_fn watcher);
-/* Reports that the connection ended after such a setWatches. A server at its limit on watches closes the connection, whereas it
- * only refuses an ordinary read. So none is sent for some minutes. */
+/* Suspends the setWatches requests for getACL calls for some minutes. Call it when the connection
+ * has ended after such a request. A server that has reached its limit on watches closes the
+ * connection after a setWatches, whereas it would only refuse an ordinary read. */
 void zkc_trees_pause_series_locked(struct zkc *z);
 /* Sends the requests of a ZKC_OP_TREE call. Returns a ZooKeeper error code. */
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call);

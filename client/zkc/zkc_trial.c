@@ -89,7 +89,8 @@ static void log_lack(struct zkc *z, enum zkc_feature feature)
 
 /* ---- the check for 3.4 ----------------------------------------------------------------------- */
 
-/* Up to 3.4.5 a server ignores an unknown request, so only the exists behind the check gets a reply. */
+/* Handles the reply to the exists request that follows the version check. ZooKeeper up to 3.4.5
+ * ignores an unknown request, so on such a server only the exists request gets a reply. */
 static void on_check_passed(int rc, const struct Stat *stat, const void *arg)
 {
     struct zkc *z = (struct zkc *)arg;
@@ -110,7 +111,9 @@ static void on_check_passed(int rc, const struct Stat *stat, const void *arg)
     }
 }
 
-/* No client watches this path, so the reply is an error, unlike that to a setWatches with the same xid. */
+/* Inserts the version check, a removeWatches request, which ZooKeeper 3.4 does not know. No client
+ * watches its path, so the reply is always an error. That distinguishes it from the reply to a
+ * setWatches, which has the same xid. */
 static bool insert_check(struct zkc *z)
 {
     struct buf body = BUF_EMPTY;
@@ -154,7 +157,9 @@ void zkc_trial_on_config(struct zkc *z, int rc)
 
 /* ---- rejections ------------------------------------------------------------------------------ */
 
-/* A rejection overtakes earlier replies, and inserted requests share one xid. BASE: no request explains it. */
+/* Returns the feature whose request the server has rejected, or ZKC_FEATURE_BASE if no request
+ * explains the rejection. The feature has to be inferred, because a rejection overtakes earlier
+ * replies, and all inserted requests share one xid. */
 static enum zkc_feature find_rejected_locked(const struct zkc *z, int32_t xid)
 {
     const enum zkc_support *support = z->trial.features.support;
@@ -171,7 +176,8 @@ static enum zkc_feature find_rejected_locked(const struct zkc *z, int32_t xid)
 
 void zkc_trial_on_reply(struct zkc *z, const struct reply_header_fields *head)
 {
-    /* The same error with a zxid is an ordinary reply, as to a TTL without extendedTypesEnabled. */
+    /* ZUNIMPLEMENTED with a valid zxid is an ordinary reply, for example to a create with a TTL on
+     * a server without extendedTypesEnabled. */
     bool is_rejection = head->xid != 0 && head->err == ZUNIMPLEMENTED && head->zxid <= 0;
     if (!is_rejection && (head->xid != TRANSPORT_OWN_XID || head->err == ZOK)) {
         return;
@@ -192,7 +198,9 @@ void zkc_trial_on_reply(struct zkc *z, const struct reply_header_fields *head)
     }
 }
 
-/* A takeover opens several sessions in a row, each of which would lose a connection to it. */
+/* Remembers for the whole process that a server rejected whoAmI. A daemon that takes over a mount
+ * opens several sessions in a row, and each of them would otherwise lose a connection to that
+ * request. */
 static atomic_bool was_who_am_i_rejected;
 
 void zkc_trial_init(struct zkc_trial *t)

@@ -3,10 +3,14 @@
 #define CLIENT_ZKC_ZKC_TRIAL_H
 
 /*
- * Fills the record of zkc_features.h from the session's traffic, and holds calls back during a trial.
+ * Finds out from the session's traffic which requests the server supports, and records the results
+ * in zkc_features.h. While a request is testing a feature (a "trial"), the module holds back the
+ * calls that must not be in flight with it.
  *
- * After a rejection the session redials: it connects to the same address at once, and repeats the reads and the rejected create
- * in their order. Its owner sees it as connected meanwhile, unless that attempt fails. Private to zkc*.c.
+ * If the server rejects a request as unknown, the session "redials": it reconnects to the same
+ * address at once, and repeats the reads and the rejected create in their original order. The
+ * session's owner sees it as connected throughout, unless that attempt fails. The module is private
+ * to client/zkc.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -17,35 +21,45 @@ struct reply_header_fields;
 struct zkc;
 struct zkc_call;
 
-/* Changed under zkc's lock. */
+/* The state of the feature tests. It is changed only while zkc's lock is held. */
 struct zkc_trial {
     struct zkc_features features;
-    atomic_bool is_3_4;       /* a copy from features, for zkc_get_state */
-    atomic_bool has_met_3_4;  /* likewise */
-    atomic_bool is_redialing; /* from a rejection until the next attempt has ended */
-    bool is_check_unanswered; /* after a reconnect: the server may close without a reply */
-    enum zkc_feature logged;  /* the I/O thread's; the last lack that it has logged */
+    atomic_bool is_3_4; /* the server is ZooKeeper 3.4; copied from features for zkc_get_state */
+    atomic_bool has_met_3_4; /* a copy of features.has_met_3_4 for zkc_get_state */
+    /* True from the rejection of an unknown request until the next connection attempt ends. */
+    atomic_bool is_redialing;
+    /* The check for ZooKeeper 3.4 has had no reply. This can still be true after a reconnect,
+     * because the server may close the connection without replying. */
+    bool is_check_unanswered;
+    /* The missing feature that was logged last; only the I/O thread uses it. */
+    enum zkc_feature logged;
 };
 
-/* Call before the first connection. t is all 0. */
+/* Initialises t, which must be zeroed. Call it before the first connection. */
 void zkc_trial_init(struct zkc_trial *t);
-/* Whether the call may be handed over now. If not, a reply or a new connection is due. */
+/* Returns true if the call may be passed to libzookeeper now. Otherwise the call must wait for a
+ * reply or for a new connection. */
 bool zkc_trial_allows_locked(const struct zkc *z, const struct zkc_call *call);
-/* Whether the server lacks the request that the call would use. */
+/* Returns true if the server is known not to support the request that the call would use. */
 bool zkc_trial_lacks_locked(const struct zkc *z, const struct zkc_call *call);
 void zkc_trial_on_sent_locked(struct zkc *z, struct zkc_call *call);
 
-/* The others are for the I/O thread. */
+/* Only the I/O thread may call the functions below. */
 
-/* Takes the reply to a call with is_trial. */
+/* Marks a feature as supported, because the server has replied to the call that was testing it
+ * (call->is_trial). */
 void zkc_trial_on_answered_locked(struct zkc *z, const struct zkc_call *call);
-/* Tests a server that may be 3.4. Returns whether it has queued a request. */
+/* Sends a test request if the server is suspected of running ZooKeeper 3.4. Returns true if it has
+ * queued the request. */
 bool zkc_trial_send_check_locked(struct zkc *z);
-/* Takes each reply before the library does. */
+/* Inspects each reply before libzookeeper does, to detect that the server has rejected a request as
+ * unknown. */
 void zkc_trial_on_reply(struct zkc *z, const struct reply_header_fields *head);
-/* Takes the result of reading /zookeeper/config. */
+/* Records the result of reading /zookeeper/config, whose existence indicates ZooKeeper 3.5 or
+ * later. */
 void zkc_trial_on_config(struct zkc *z, int rc);
-/* The on_no_who_am_i callback of transport.h; arg is the struct zkc. */
+/* Records that the server does not support whoAmI. This is the on_no_who_am_i callback of
+ * transport.h, and arg is the struct zkc. */
 void zkc_trial_on_no_who_am_i(void *arg);
 void zkc_trial_on_connected_locked(struct zkc *z, bool is_same_address, bool is_same_session);
 

@@ -7,7 +7,8 @@
 #include "client/reply_headers.h"
 #include "client/zkc/zkc_call.h"
 
-/* The packets are small, so that they pass even if max_data overstates the server's jute.maxbuffer. */
+/* The setWatches requests are small, so that the server accepts them even if the option max_data
+ * overstates its jute.maxbuffer. */
 static const struct watch_restore_limits limits = { .packet_bytes = 8192, .window = 128 };
 
 enum { FAILURES_MAX = 5 };
@@ -52,7 +53,8 @@ bool zkc_watches_send(struct zkc *z)
 {
     struct watch_restore *restore = &z->watches.restore;
     for (const struct buf *frame; (frame = watch_restore_peek(restore)) != NULL;) {
-        libzookeeper_flush(z->io.zh, 0); /* the identities and the first request */
+        /* libzookeeper's addauth and first setWatches go first */
+        libzookeeper_flush(z->io.zh, 0);
         transport_flush(z->io.socket);
         if (!transport_insert(z->io.socket, buf_head(frame), buf_readable(frame))) {
             return false;

@@ -52,7 +52,8 @@ static struct zkc_witness *older(struct zkc_witness *a, struct zkc_witness *b)
     return a && a->zxid <= b->zxid ? a : b;
 }
 
-/* Returns the oldest of the most changes that share their ancestor at this level; NULL if those are few. */
+/* Finds the largest group of changed znodes that share a parent (level 0) or a grandparent (level
+ * 1), and returns its oldest entry. Returns NULL if that group is small. */
 static struct zkc_witness *find_crowded(struct zkc_witnesses *all, int level)
 {
     enum { BUCKETS = 1024, CROWD_MIN = 32 };
@@ -76,7 +77,8 @@ static struct zkc_witness *find_crowded(struct zkc_witnesses *all, int level)
     return oldest;
 }
 
-/* Returns the entry that a full set gives up for one of this kind. The caller compares their ages. */
+/* Returns the entry to evict from a full set to make room for an entry of the given kind. The
+ * caller still has to compare the ages of the two entries. */
 static struct zkc_witness *choose_victim(struct zkc_witnesses *all, enum zkc_witness_kind kind)
 {
     struct zkc_witness *oldest[ZKC_WITNESS_KINDS] = { NULL };
@@ -96,7 +98,8 @@ static struct zkc_witness *choose_victim(struct zkc_witnesses *all, enum zkc_wit
     return crowded ? crowded : oldest[ZKC_WITNESS_CHANGED];
 }
 
-/* Returns NULL if the set is full of better ones. */
+/* Adds an entry, and evicts another if the set is full. Returns NULL, and adds nothing, if the
+ * entry to evict is of the same kind and at least as recent. */
 static struct zkc_witness *add(struct zkc_witnesses *all, const char *path, int64_t zxid,
                                int64_t czxid)
 {
@@ -124,7 +127,8 @@ void zkc_witnesses_note(struct zkc_witnesses *all, const char *path, const struc
 {
     int64_t zxid = zkc_newest_zxid(stat);
     enum zkc_witness_kind kind = kind_of(zxid, stat->czxid);
-    /* Each member writes the built-in znodes below /zookeeper by itself. */
+    /* Skip changes that are too old to keep. Also skip the built-in znodes below /zookeeper, which
+     * each member writes independently. */
     if (zxid <= all->dropped_zxid[kind] || (stat->czxid == 0 && strcmp(path, "/") != 0)) {
         return;
     }
@@ -198,7 +202,7 @@ void zkc_witnesses_clear(struct zkc_witnesses *all)
 
 enum zkc_testimony zkc_witness_compare(const struct zkc_witness *witness, const struct Stat *now)
 {
-    /* A restored ensemble can use a zxid again, but not at the same time. */
+    /* A restored ensemble can reuse a zxid, but the new change then has a different mtime. */
     bool is_reused =
         witness->czxid > 0 && now->mzxid == witness->mzxid && now->mtime != witness->mtime_ms;
     if (zkc_newest_zxid(now) < witness->zxid || now->czxid < witness->czxid ||
