@@ -12,7 +12,7 @@ enum { PREFIX_BYTES_MAX = 220, HASH_DIGITS = 32 };
 
 static const char separator[] = "\xef\xbf\xbd";
 
-/* len exceeds NAME_MAX. Returns the length of the alias. */
+/* Writes the alias of the name to out, and returns the alias's length. len must exceed NAME_MAX. */
 static size_t print_alias(const char *name, size_t len, char out[ALIAS_SIZE])
 {
     int prefix = PREFIX_BYTES_MAX;

@@ -3,23 +3,29 @@
 #define FUSEFS_CORE_BASE_ALIAS_H
 
 /*
- * Aliases of znode names that are longer than name_max, which is at least NAME_MAX. An alias is a prefix of the name, U+FFFD, and a 128-bit hash of
- * the name in hexadecimal. It is the same on every mount. ZooKeeper forbids U+FFFD, so no znode has that name, and a copy
- * cannot create one under it. Pure.
+ * Makes short aliases for znode names that are longer than name_max, which is at least NAME_MAX. An
+ * alias consists of a prefix of the name, the character U+FFFD, and a 128-bit hash of the name in
+ * hexadecimal. A name has the same alias on every mount.
+ *
+ * ZooKeeper forbids U+FFFD in names, so an alias never collides with a znode, and copying a file
+ * cannot create a znode that is named like an alias. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
-/* An alias fits a local file system's NAME_MAX. */
+/* The size of a buffer for an alias. An alias fits within NAME_MAX of a local file system. */
 enum { ALIAS_SIZE = 256 };
 
-/* Returns the name as the kernel is to see it: the name itself, or its alias in buffer. */
+/* Returns the name to show to the kernel. If the name is longer than name_max, writes its alias to
+ * buffer and returns buffer. Otherwise returns name itself. */
 const char *alias_show(const char *name, int name_max, char buffer[ALIAS_SIZE]);
 
-/* Returns the path with each name as the kernel is to see it. The caller frees it. */
+/* Returns a copy of the path in which each name that is longer than name_max is replaced by its
+ * alias. The caller frees the copy. */
 char *alias_show_path(const char *path, int name_max);
 
-/* Returns the length of an alias's prefix; 0 if the name is no alias. */
+/* Returns the length of the part of an alias that was taken from the original name, or 0 if name is
+ * not an alias. */
 size_t alias_prefix_len(const char *name);
 
 #endif

@@ -3,14 +3,17 @@
 #define FUSEFS_CORE_BASE_CAUSE_H
 
 /*
- * Why a save or a call has failed. ESTALE and EIO each have many causes, so the code that detects a failure records its cause beside
- * the errno. Only the log reads a cause: no decision depends on it, and the takeover state does not contain it. Pure.
+ * Describes why saving a file or a system call has failed. ESTALE and EIO each have many causes, so
+ * the code that detects a failure records its cause together with the errno. Causes are used only
+ * for logging: no decision depends on a cause, and causes are not saved for a daemon that takes
+ * over the mount. This module does no I/O.
  *
- * cause.c explains each cause. A new one also needs a row in docs/troubleshooting.md and in docs/dev/mount.md.
+ * cause.c explains each cause. A new cause also needs a row in the tables of
+ * docs/troubleshooting.md and docs/dev/mount.md.
  */
 
 enum cause {
-    CAUSE_UNKNOWN, /* none was recorded; in a log line that is a bug */
+    CAUSE_UNKNOWN, /* no cause was recorded; it is a bug if this appears in the log */
     CAUSE_BEFORE_TAKEOVER,
     CAUSE_CONFLICT,
     CAUSE_CONTENTION,
@@ -48,23 +51,28 @@ enum cause {
 };
 
 struct failure {
-    int err; /* a positive errno; 0: nothing has failed */
+    int err; /* a positive errno, or 0 if nothing has failed */
     enum cause cause;
 };
 
-/* Returns the word that follows "cause=" in the log. Users match it, so it must not change. */
+/* Returns the word that follows "cause=" in the log. Users search their logs for these words, so
+ * the words must not change. */
 const char *cause_name(enum cause cause);
-/* Returns the explanation for an operator. */
+/* Returns a text that explains the cause to an operator. */
 const char *cause_text(enum cause cause);
 
-/* Returns err with its default cause. ESTALE means a deletion and EIO a lost reply, unless the caller knows better. */
+/* Returns a failure that consists of err and the default cause for that errno. For example, ESTALE
+ * defaults to a deleted znode and EIO to a lost reply. */
 struct failure failure_from_errno(int err);
-/* Returns the failure for a ZooKeeper result of a request to an existing znode. The errno is that of errno_of_inode. */
+/* Converts the ZooKeeper result code of a request on an existing znode into a failure. The errno
+ * comes from errno_of_inode. */
 struct failure failure_from_zk(int rc);
-/* Returns the failure for the result of a create. The errno is that of errno_from_zk. */
+/* Converts the ZooKeeper result code of a create into a failure. The errno is the same as
+ * errno_from_zk returns. */
 struct failure failure_from_create(int rc);
 
-/* Returns the cause of an errno that the previous daemon has recorded. */
+/* Returns the cause to log for an errno that was inherited from the previous daemon in a
+ * takeover. */
 enum cause cause_after_takeover(int err);
 
 #endif

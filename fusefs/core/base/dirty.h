@@ -3,9 +3,12 @@
 #define FUSEFS_CORE_BASE_DIRTY_H
 
 /*
- * Tracks which objects a step may have changed, so that only those are saved for a successor. Taking or dropping a reference
- * marks an object, which covers the first and the last step of an operation that waits. Other changes, also in the steps between
- * those, call dirty_note. inode_pin marks nothing.
+ * Tracks which objects a step of the core may have changed, so that only the changed objects are
+ * saved for a daemon that later takes over the mount.
+ *
+ * Taking or dropping a reference marks an object as dirty, which covers the first and the last step
+ * of an operation that waits. Code that changes an object at any other time, including the steps in
+ * between, must call dirty_note. inode_pin does not mark the inode.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,41 +27,42 @@ enum dirty_kind {
 };
 
 struct dirty_set {
-    bool is_saved;                        /* each step is; otherwise gone stays empty */
-    struct list marked[DIRTY_KIND_COUNT]; /* struct dirty_mark */
-    struct list gone;                     /* struct dirty_gone, oldest first */
+    /* True if the state is saved after each step. Otherwise the list `gone` stays empty. */
+    bool is_saved;
+    struct list marked[DIRTY_KIND_COUNT]; /* the dirty objects of each kind (struct dirty_mark) */
+    struct list gone; /* removed objects and names (struct dirty_gone), oldest first */
 };
 
-/* Embedded in the object. */
+/* The dirty flag of a tracked object, which is embedded in that object. */
 struct dirty_mark {
-    struct list link;    /* in *marked while it is dirty */
-    struct list *marked; /* NULL: not tracked */
+    struct list link;    /* in *marked while the object is dirty */
+    struct list *marked; /* NULL if the object is not tracked */
 };
 
-/* An object that was freed, or a name that an inode has left. */
+/* Records that an object was freed, or that an inode no longer has a certain name. */
 struct dirty_gone {
     struct list link;
     enum dirty_kind kind;
-    uint64_t id;  /* of the object; 0: this is a name */
-    uint64_t dir; /* node id of the directory that has the name */
+    uint64_t id;  /* the freed object's id, or 0 if this record is about a name */
+    uint64_t dir; /* node id of the directory that contained the name */
     char name[];
 };
 
-/* The changed part of a buffer. */
+/* The range of bytes that have changed in a buffer. */
 struct dirty_range {
     size_t from;
-    size_t to; /* 0: nothing has changed */
+    size_t to; /* 0 if nothing has changed */
 };
 
 void dirty_set_init(struct dirty_set *set);
-/* Frees the entries of gone. */
+/* Frees all entries of the list set->gone. */
 void dirty_set_clear_gone(struct dirty_set *set);
 
-/* Starts to track a new object, which is dirty. */
+/* Starts tracking a new object, and marks the object as dirty. */
 void dirty_begin(struct dirty_set *set, enum dirty_kind kind, struct dirty_mark *mark);
-/* Records the end of the object with this id. */
+/* Stops tracking the object with this id, and records that the object is gone. */
 void dirty_end(struct dirty_set *set, enum dirty_kind kind, struct dirty_mark *mark, uint64_t id);
-/* Records that an inode has left this name in the directory. */
+/* Records that an inode no longer has this name in the directory. */
 void dirty_note_name(struct dirty_set *set, uint64_t dir, const char *name);
 
 static inline void dirty_note(struct dirty_mark *mark)

@@ -86,7 +86,8 @@ void draft_on_sent(struct draft *draft)
     draft->is_dirty = false;
 }
 
-/* The bytes may have been discarded meanwhile, see orphan.h. */
+/* The draft's bytes may have been discarded while the request was in flight (see orphan.h), so the
+ * draft does not always become dirty again. */
 void draft_on_refused(struct draft *draft)
 {
     draft->is_dirty = draft_is_whole(draft) || draft->len > 0;

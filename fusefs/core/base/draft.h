@@ -2,8 +2,14 @@
 #ifndef FUSEFS_CORE_BASE_DRAFT_H
 #define FUSEFS_CORE_BASE_DRAFT_H
 
-/* Bytes that were written and are not stored yet. An open file has its own draft (handle_write.h). An in-memory file has one that
- * all its handles share (memfile.h). All zero is an empty draft. Only draft_reserve and draft_value allocate. Pure. */
+/*
+ * A draft is a write buffer: it holds bytes that a program has written and that are not yet stored
+ * in ZooKeeper. Each open file has its own draft (handle_write.h), except that all handles of an
+ * in-memory file share one draft (memfile.h).
+ *
+ * A zeroed struct is an empty draft. Only draft_reserve and draft_value allocate memory. This
+ * module does no I/O.
+ */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -12,74 +18,83 @@
 
 struct value;
 
-/* What the bytes apply to. */
+/* How the bytes of a draft (write buffer) relate to the value that is stored in the znode. */
 enum draft_base {
-    DRAFT_NONE,     /* there are none */
-    DRAFT_APPENDS,  /* they follow whatever is stored */
-    DRAFT_EDITS,    /* they are the content, made from one version; the store is conditional */
-    DRAFT_REPLACES, /* they are the content, and overwrite any version */
+    DRAFT_NONE,    /* the draft holds no bytes */
+    DRAFT_APPENDS, /* the bytes are to be appended to whatever value is stored */
+    /* The bytes are the whole file, edited from one version of the znode. They are stored only if
+     * the znode still has that version. */
+    DRAFT_EDITS,
+    DRAFT_REPLACES, /* the bytes are the whole file, and overwrite any version of the znode */
 };
 
 /* An append whose outcome is unknown, because the znode could not be read back. */
 struct draft_doubt {
-    size_t at;  /* offset in the znode at which it has put the draft's first bytes, if applied */
-    size_t len; /* how many; 0: there is none */
-    size_t first_len; /* the same for the first attempt at this offset */
+    size_t at;        /* offset of the appended bytes in the znode, if the append was applied */
+    size_t len;       /* number of appended bytes, or 0 if no append is in doubt */
+    size_t first_len; /* number of bytes in the first attempt to append at this offset */
 };
 
 struct draft {
     char *data; /* owned; NULL while cap is 0 */
     size_t len;
     size_t cap;
-    struct dirty_range unsaved; /* what the takeover state lacks */
+    struct dirty_range unsaved; /* the bytes that are not yet saved for a takeover */
     enum draft_base base;
-    bool is_dirty; /* it has changes that are in no request */
-    int error;     /* errno of a failed write, which prevents storing; 0: none */
-    enum cause cause; /* of that error */
+    bool is_dirty;    /* the draft has changes that have not been sent to the server */
+    int error;        /* errno of a failed write, which prevents storing the draft; otherwise 0 */
+    enum cause cause; /* the cause of the errno in `error` */
     struct draft_doubt doubt;
 };
 
 void draft_fini(struct draft *draft);
 
-/* Raises the capacity to exactly cap, unless it is larger. False without memory. */
+/* Grows the draft's capacity to exactly cap, unless the capacity is already larger. Returns false
+ * if memory runs out. */
 bool draft_reserve(struct draft *draft, size_t cap);
 
-/* Discards the bytes, which leaves a clean draft with this base. */
+/* Discards the draft's bytes, marks the draft as clean, and sets its base. */
 void draft_reset(struct draft *draft, enum draft_base base);
 
-/* Turns the draft into the whole content, by inserting the bytes that it applies to. */
+/* Makes the draft hold the whole file, by inserting the given bytes before the draft's own
+ * bytes. */
 void draft_make_whole(struct draft *draft, enum draft_base base, const char *bytes, size_t len);
 
-/* Turns a whole content that begins with the stored bytes into appends to them. Leaves any other draft as it is. */
+/* If the draft holds the whole file, and consists of the stored bytes followed by more bytes,
+ * reduces it to an append of the additional bytes. Any other draft, or a draft with an error, is
+ * left unchanged. */
 void draft_make_appends(struct draft *draft, const char *stored, size_t len);
 
-/* Writes at the offset. A gap before it is filled with zeros. */
+/* Writes the bytes into the draft at the offset. A gap before the offset is filled with zeros. */
 void draft_write(struct draft *draft, size_t offset, const char *bytes, size_t len);
 
-/* Sets the length. New bytes are zero. */
+/* Sets the draft's length. If the draft grows, the new bytes are zero. */
 void draft_resize(struct draft *draft, size_t len);
 
-/* Records that a request has all changes, and that such a request has failed. */
+/* draft_on_sent records that all of the draft's changes have been sent to the server.
+ * draft_on_refused records that the request has failed, so the changes are unsent again. */
 void draft_on_sent(struct draft *draft);
 void draft_on_refused(struct draft *draft);
 
-/* Records that the first len appended bytes may have been stored at this offset. */
+/* Records that the draft's first len bytes may have been appended to the znode at offset `at`. */
 void draft_on_unknown(struct draft *draft, size_t at, size_t len);
 
-/* Removes the bytes that such an append has stored, as the znode's value shows. Otherwise the doubt stays: the value can be older
+/* Checks whether the znode's value contains the append whose outcome is unknown, and if so removes
+ * those bytes from the draft. Otherwise the outcome remains unknown, because the value may be older
  * than the append. */
 void draft_resolve(struct draft *draft, const struct value *stored);
 
-/* Removes the first len appended bytes, which have been stored. */
+/* Removes the first len bytes from a draft of appended bytes, after they have been stored. */
 void draft_consume(struct draft *draft, size_t len);
 
-/* Returns a new value of the first len bytes, after those of stored if they are appended; NULL without memory. stored may be NULL. */
+/* Returns a new value that holds the draft's first len bytes, or NULL if memory runs out. If the
+ * draft is an append, the value begins with the bytes of `stored`, which may be NULL. */
 struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
 
-/* Returns the length of its complete lines; 0 after a failed write. */
+/* Returns the draft's length up to and including its last newline, or 0 if a write has failed. */
 size_t draft_lines_len(const struct draft *draft);
 
-/* Records a failure that prevents storing. An errno of 0 clears it. */
+/* Records a failure that prevents storing the draft. An errno of 0 clears the failure. */
 static inline void draft_fail(struct draft *draft, struct failure failure)
 {
     draft->error = failure.err;
@@ -91,7 +106,7 @@ static inline struct failure draft_failure(const struct draft *draft)
     return (struct failure){ draft->error, draft->cause };
 }
 
-/* Returns the bytes; never NULL. */
+/* Returns the draft's bytes. The result is never NULL. */
 static inline const char *draft_bytes(const struct draft *draft)
 {
     return draft->data ? draft->data : "";
@@ -102,7 +117,7 @@ static inline bool draft_is_whole(const struct draft *draft)
     return draft->base == DRAFT_EDITS || draft->base == DRAFT_REPLACES;
 }
 
-/* Whether the file has been emptied, and not written since. */
+/* Returns true if the file has been truncated to length 0, and has not been written since. */
 static inline bool draft_is_emptied(const struct draft *draft)
 {
     return draft_is_whole(draft) && draft->len == 0;

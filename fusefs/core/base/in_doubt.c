@@ -6,8 +6,9 @@
 
 #include "fusefs/core/base/mutant.h"
 
-/* Our bytes are there, perhaps with more appended to them since: by somebody who has read them, if ours could only be set
- * at one version. */
+/* Returns true if the znode's data equals the data of the write. For a setData that was conditional
+ * on a version, the data may also be longer, since another client may have read the new value and
+ * appended to it. */
 static bool has_ours(const struct in_doubt_write *c, const void *bytes, int len)
 {
     if (c->len < 0 || len < 0) {
@@ -41,14 +42,16 @@ static int settle_set(const struct in_doubt_write *c, const struct Stat *now, co
     if (is_untouched && (c->version < 0 || c->version == now->version)) {
         return IN_DOUBT_RESEND;
     }
-    /* Other clients have appended to the value that was to be cut. It would seem to begin with our bytes. */
+    /* The write was meant to shorten the value, but the znode still begins with the old, longer
+     * value, to which other clients may have appended. has_ours would mistake that for success. */
     if (c->longer && len >= c->longer_len && memcmp(bytes, c->longer, (size_t)c->longer_len) == 0) {
         return ZBADVERSION;
     }
     if (!is_untouched && has_ours(c, bytes, len)) {
         return ZOK;
     }
-    /* If nothing, or one thing, has happened to the znode since the version that the bytes are for, that was not this. */
+    /* A conditional write cannot have been applied if the data is unchanged, or if the only change
+     * since the expected version has stored different data. */
     bool can_only_fail =
         c->version >= 0 && (is_untouched || (int64_t)now->version == (int64_t)c->version + 1);
     return can_only_fail ? ZBADVERSION : ZSYSTEMERROR;
@@ -103,7 +106,9 @@ bool in_doubt_reads_again(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZBADVERSION;
 }
 
-/* Whether the znode has to be read after this answer: there was none, or it is a refusal that may be our own doing. */
+/* Returns true if the znode must be read back after this result: either the reply was lost, or the
+ * server refused the write for a reason that this mount's own earlier attempt may have caused. A
+ * refused create with reads_rival is always read back. */
 static bool needs_read_back(const struct in_doubt_write *c, int rc)
 {
     int refusal = c->kind == IN_DOUBT_SET      ? ZBADVERSION
@@ -134,12 +139,15 @@ int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, con
         return IN_DOUBT_READ_BACK;
     }
     if (was_reading_back && rc == ZOK && c->reads_rival && !c->was_in_doubt) {
-        return ZNODEEXISTS; /* whatever its bytes are: two hosts may add the same line */
+        /* Equal data does not prove that this mount created the znode, since two hosts may write
+         * the same line. */
+        return ZNODEEXISTS;
     }
     if (was_reading_back && (c->was_in_doubt || rc == ZOK || rc == ZNONODE)) {
         return in_doubt_resolve(c, rc, stat, bytes, len);
     }
-    /* A look proves that a znode is as it was, but not that one which is missing has never been there. */
+    /* A read-back can prove that a znode is unchanged, but not that a missing znode never existed.
+     * So a create whose reply was lost must not report a definite refusal. */
     bool is_create = c->kind != IN_DOUBT_SET && c->kind != IN_DOUBT_DELETE;
     return is_create ? in_doubt_failure(c, rc) : rc;
 }

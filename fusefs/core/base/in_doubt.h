@@ -3,13 +3,16 @@
 #define FUSEFS_CORE_BASE_IN_DOUBT_H
 
 /*
- * Resolves an in-doubt write: one whose reply was lost with the connection. Its znode is read back:
+ * Determines the outcome of an in-doubt write, which is a write whose reply was lost with the
+ * connection. The mount reads the znode back, and decides by what it finds:
  *
- *      unchanged      the write was not applied, and is resent
- *      as intended    it was applied
- *      otherwise      it failed, if that is certain; else the outcome is unknown: ZSYSTEMERROR, which is EIO
+ *      unchanged      The write was not applied, and is resent.
+ *      as intended    The write was applied.
+ *      anything else  The write fails if it certainly was not applied. Otherwise the
+ *                     outcome is unknown, which is reported as ZSYSTEMERROR (EIO).
  *
- * The original request may still be applied afterwards. The resent one then fails, and the znode is read back again. Pure.
+ * The server may still apply the original request after the read. The resent request then fails,
+ * and the znode is read back again. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,61 +20,82 @@
 struct Stat;
 
 enum in_doubt_kind {
-    IN_DOUBT_ENSURE, /* a create; a znode that is there is ZNODEEXISTS, whoever has made it */
-    IN_DOUBT_CLAIM,  /* a create that has to tell who has made it, as O_EXCL and mkdir have */
-    IN_DOUBT_CREATE, /* a create with bytes by which it is known again */
+    /* A create that reports ZNODEEXISTS if the znode exists, no matter which client created it. */
+    IN_DOUBT_ENSURE,
+    /* A create that must know whether this mount created the znode, as O_EXCL and mkdir must. */
+    IN_DOUBT_CLAIM,
+    IN_DOUBT_CREATE, /* a create whose znode can be recognized by its data */
     IN_DOUBT_SET,    /* a setData */
     IN_DOUBT_DELETE,
-    IN_DOUBT_AFTER_READ, /* conditional on a read, which is repeated to resolve it */
+    /* A write that is conditional on an earlier read. The read is repeated to find the outcome. */
+    IN_DOUBT_AFTER_READ,
 };
 
-/* The change as it was sent. */
+/* A write request as it was sent, and the state of the attempts to find its outcome. */
 struct in_doubt_write {
     enum in_doubt_kind kind;
-    int32_t version;      /* set, delete: only of that version; -1: of any */
-    int64_t mzxid;        /* of the znode before; 0: there was none, or it is not known */
-    int64_t czxid;        /* delete: of the life that is to end; 0: not known */
-    const void *bytes;    /* create, set; not owned */
-    int len;              /* of them; -1: null data */
-    const void *longer;   /* set: the value of that version, if the bytes are fewer; not owned */
+    int32_t version;   /* for a set or delete: the expected version, or -1 for any */
+    int64_t mzxid;     /* the znode's mzxid before the write; 0 if absent or unknown */
+    int64_t czxid;     /* for a delete: the czxid of the znode to delete, or 0 if unknown */
+    const void *bytes; /* for a create or set: the data that was sent; not owned */
+    int len;           /* length of `bytes`, or -1 for null data */
+    /* For a set that shortens the value: the longer value that is being replaced. Not owned. */
+    const void *longer;
     int longer_len;
-    bool has_forerunner;  /* create: an earlier one of ours may have taken the name */
-    bool reads_rival;     /* create: a znode that has the name is read, whoever has made it */
-    int resent;           /* how often it was sent again */
-    bool was_in_doubt;    /* one attempt has had no reply */
-    bool is_reading_back; /* in_doubt_step's: the next answer is what was read of its znode */
+    /* For a create: an earlier create by this mount may already have taken the name. */
+    bool has_forerunner;
+    /* For a create: if the name is taken, the existing znode is read, whichever client created
+     * it. */
+    bool reads_rival;
+    int resent;        /* number of times that the write was resent */
+    bool was_in_doubt; /* at least one attempt got no reply */
+    /* Private to in_doubt_step: the next reply belongs to the read-back, and not to the write. */
+    bool is_reading_back;
 };
 
-/* How often that is done; and how often a IN_DOUBT_AFTER_READ is, which other writers turn back, too. */
+/* IN_DOUBT_RESEND_MAX limits how often a write is resent. IN_DOUBT_READS_MAX limits the attempts of
+ * an IN_DOUBT_AFTER_READ write, which must also be retried after conflicts with other writers. */
 enum { IN_DOUBT_RESEND_MAX = 3, IN_DOUBT_READS_MAX = 20 };
 
-/* Like no rc of libzookeeper. */
+/* Results that ask the caller to act. They differ from every result code of libzookeeper. */
 enum { IN_DOUBT_RESEND = 1, IN_DOUBT_READ_BACK };
 
-/* Returns what has become of the change, by what was read back of its znode: rc, the Stat if rc is ZOK, and the data if the
- * change has bytes. in_doubt_step calls this; by itself it is for the steps of a multi.
+/*
+ * Determines the outcome of a write from a read-back of its znode. The caller passes the read's rc,
+ * the Stat if rc is ZOK, and the znode's data if the write had data. in_doubt_step calls this
+ * function; call it directly only for the operations of a multi. It returns:
  *
- *      ZOK           it has been done
- *      IN_DOUBT_RESEND    it has not been done, and is to be sent again. That is counted, and a setData is then for the version
- *                    that is there now, so that it cannot be done twice
- *      else          it has failed: ZNONODE, ZBADVERSION, or ZSYSTEMERROR if nobody can tell */
+ *      ZOK              The write was applied.
+ *      IN_DOUBT_RESEND  The write was not applied, and the caller must resend it. The
+ *                       attempt is counted. A setData becomes conditional on the current
+ *                       version, so that it cannot be applied twice.
+ *      anything else    The write has failed, for example with ZNONODE or ZBADVERSION.
+ *                       ZSYSTEMERROR means that the outcome cannot be determined.
+ */
 int in_doubt_resolve(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
                      int len);
 
-/* Returns what is next after an answer to the change. IN_DOUBT_READ_BACK: its znode is to be read, and the answer to that to
- * be given here, too, unless it is a IN_DOUBT_AFTER_READ. IN_DOUBT_RESEND: it is to be sent again. Anything else is its
- * outcome. */
+/*
+ * Handles a reply to the write, and returns what the caller must do next.
+ *
+ * IN_DOUBT_READ_BACK means that the caller must read the znode, and must pass that reply to this
+ * function too, unless the write is of the kind IN_DOUBT_AFTER_READ. IN_DOUBT_RESEND means that the
+ * caller must resend the write. Any other result is the write's final outcome.
+ */
 int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, const void *bytes,
                   int len);
 
-/* Whether there was no answer, so that it is open if anything was done. */
+/* Returns true if rc means that no reply arrived, so the request may or may not have been
+ * applied. */
 bool in_doubt_is_unknown(int rc);
 
-/* Returns the outcome of a change that cannot go on because of rc. Once an answer was lost that is no refusal, which would tell
- * its caller that nothing was done; but it may be ZNONODE, which tells that nothing is there. */
+/* Returns the result to report for a write that cannot continue because of rc. If an earlier
+ * attempt got no reply, a refusal is replaced by ZCONNECTIONLOSS, because a refusal would wrongly
+ * promise that nothing was changed. ZNONODE is kept, since it only says that the znode is
+ * missing. */
 int in_doubt_failure(const struct in_doubt_write *c, int rc);
 
-/* Whether an IN_DOUBT_AFTER_READ repeats its read after this result. */
+/* Returns true if an IN_DOUBT_AFTER_READ write must repeat its read after this result. */
 bool in_doubt_reads_again(int rc);
 
 #endif

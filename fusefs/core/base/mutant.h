@@ -3,49 +3,50 @@
 #define FUSEFS_CORE_BASE_MUTANT_H
 
 /*
- * Mutants: deliberate bugs that the simulator must detect (make sim-mutants). In every other build MUTANT(name) is the
- * constant false.
+ * Mutants: deliberate bugs that the simulator must detect (make sim-mutants). In every other build
+ * MUTANT(name) is the constant false.
  */
 #ifdef MOUNT_MUTANTS
 
 enum mount_mutant {
     MUTANT_NONE,
-    MUTANT_ATTR,    /* attributes are the kernel's for ever, watched or not */
-    MUTANT_BORN,    /* a new file is closed before its znode is there */
-    MUTANT_CHILD,   /* a child's close stores the file */
-    MUTANT_COUNTED, /* of several look-ups that the kernel forgets, one stays counted */
-    MUTANT_CREATED, /* new files raise no event */
-    MUTANT_DOUBT,   /* who holds a lock believes in it although the session may have ended */
-    MUTANT_EVENT,   /* a file's second change raises no event */
-    MUTANT_FAILED,  /* a write whose answer was lost is taken for refused */
-    MUTANT_GONE,    /* a deleted file is opened after its last user has closed it */
-    MUTANT_GRANTED, /* what an ACL grants is read only once */
-    MUTANT_LATE,    /* a program that saw the old state during a local save gets no late ATTRIB */
-    MUTANT_LOCKED,  /* the kernel is told of a change with the lock held */
-    MUTANT_LOOK,    /* what no watch tells of is never noticed */
-    MUTANT_LOST,    /* a write whose answer was lost is taken for done */
-    MUTANT_MOVED,   /* a new file whose directory is gone is dropped without an error */
-    MUTANT_NAMES,   /* a directory's names are not read again */
-    MUTANT_NEWS,    /* a listing delta is not checked for completeness */
-    MUTANT_OWN,     /* a write of this mount raises a second event */
-    MUTANT_PASS,    /* a change reaches readers in the middle of a pass */
-    MUTANT_PID,     /* all callers with pid 0 count as one */
-    MUTANT_QUIET,   /* a change in a quiet directory is skipped although the file was opened */
-    MUTANT_RENEW,   /* a directory relies on a recursive watch for its names */
-    MUTANT_SESSION, /* nothing is read again after a lost session */
-    MUTANT_SIGNAL,  /* any signal ends a close, or another change that is under way */
-    MUTANT_SIZE,    /* an open leaves the kernel with the size of an older version */
-    MUTANT_TREE,    /* files' watches are removed though none of the tree stands in for them */
-    MUTANT_TURN,    /* a lock is granted out of turn */
-    MUTANT_TWICE,   /* a new file is told as changed, too */
-    MUTANT_UNWATCH, /* watches that nobody needs stay at the server */
-    MUTANT_UPDATE,  /* a list whose outcome is unknown can be sent again */
-    MUTANT_VERSION, /* a value is replaced whatever it is by now */
-    MUTANT_WATCH,   /* a file is not read again when its watch has fired */
+    MUTANT_ATTR,    /* the kernel caches attributes forever, even without a watch */
+    MUTANT_BORN,    /* close of a new file returns before its znode exists */
+    MUTANT_CHILD,   /* a close by a child process stores the file */
+    MUTANT_COUNTED, /* when the kernel forgets several lookups, one stays counted */
+    MUTANT_CREATED, /* new files raise no inotify event */
+    MUTANT_DOUBT,   /* a lock stays valid although the session may have expired */
+    MUTANT_EVENT,   /* a file's second change raises no inotify event */
+    MUTANT_FAILED,  /* a write whose reply was lost is reported as refused */
+    MUTANT_GONE,    /* a deleted file can be opened after its last user has closed it */
+    MUTANT_GRANTED, /* a znode's permissions are not reread when its ACL changes */
+    /* A program that saw a file's old state during a local save gets no ATTRIB event afterwards. */
+    MUTANT_LATE,
+    MUTANT_LOCKED,  /* the kernel is notified of a change while the core's mutex is held */
+    MUTANT_LOOK,    /* changes that no watch reports are never detected */
+    MUTANT_LOST,    /* a write whose reply was lost is assumed to have succeeded */
+    MUTANT_MOVED,   /* a new file whose directory was deleted is dropped without an error */
+    MUTANT_NAMES,   /* a directory is not listed again when its child watch fires */
+    MUTANT_NEWS,    /* incremental updates of a listing are not checked for completeness */
+    MUTANT_OWN,     /* a write by this mount raises a second inotify event */
+    MUTANT_PASS,    /* a reader sees a new version in the middle of reading a file */
+    MUTANT_PID,     /* all callers with pid 0 are treated as the same process */
+    MUTANT_QUIET,   /* a change under user.zk.quiet is skipped although the file was opened */
+    MUTANT_RENEW,   /* a directory's child watch is not renewed under a recursive watch */
+    MUTANT_SESSION, /* the cache is not reread after the session is lost */
+    MUTANT_SIGNAL,  /* any signal interrupts a close or another change in progress */
+    MUTANT_SIZE,    /* after an open, the kernel keeps the size of an older version */
+    MUTANT_TREE,    /* the watches of files are removed without adding a recursive watch */
+    MUTANT_TURN,    /* a lock is granted to a waiter that is not first in the queue */
+    MUTANT_TWICE,   /* a new file is reported as changed as well as created */
+    MUTANT_UNWATCH, /* unneeded watches are not removed from the server */
+    MUTANT_UPDATE,  /* a list of .zk/update is sent again although its outcome is unknown */
+    MUTANT_VERSION, /* a write ignores the expected version, and overwrites any value */
+    MUTANT_WATCH,   /* a file is not reread when its watch fires */
     MUTANT_COUNT,
 };
 
-extern enum mount_mutant mount_mutant; /* the one at work */
+extern enum mount_mutant mount_mutant; /* the deliberate bug that is currently enabled */
 #define MUTANT(name) (mount_mutant == MUTANT_##name)
 
 #else

@@ -21,7 +21,7 @@ static void put(struct record_log *log, const void *bytes, size_t len)
     }
 }
 
-/* Zigzag, then LEB128. */
+/* Appends a number to the log, in zigzag encoding followed by LEB128. */
 static inline void put_number(struct record_log *log, int64_t number)
 {
     if (!has_room(log, NUMBER_BYTES_MAX)) {

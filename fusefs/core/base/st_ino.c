@@ -5,7 +5,8 @@
 
 #include "common/htable.h"
 
-/* Programs that take the number for a signed one see it positive. */
+/* Bit 62 marks the inode number of a znode. Bit 63 stays clear, so that the number is positive even
+ * for programs that treat it as signed. */
 #define OF_ZNODE (1ULL << 62)
 #define BITS     (OF_ZNODE - 2)
 
