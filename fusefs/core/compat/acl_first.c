@@ -17,7 +17,7 @@
 
 struct taking_back {
     struct request r;
-    struct inode *inode; /* referenced */
+    struct inode *inode; /* holds a reference */
     struct ACL_vector acl;
     pid_t maker;
 };
@@ -43,7 +43,8 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     free(t);
 }
 
-/* Whether it is a file that nobody has written or has open. */
+/* Returns true if the inode is an empty, non-ephemeral file that has never been written and is not
+ * open. */
 static bool is_blank(const struct inode *inode)
 {
     const struct Stat *s = &inode->stat;

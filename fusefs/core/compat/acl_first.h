@@ -3,9 +3,13 @@
 #define FUSEFS_CORE_COMPAT_ACL_FIRST_H
 
 /*
- * tar makes a file, gives it its attributes, and only then opens it to write. On a local disk no attribute keeps it out;
- * here the ACL of a read-only znode would. So a file that such a program has just made, and closes to itself, goes back
- * into memory (memfile.h): its znode is deleted, and made again with the first bytes and the ACL in one create.
+ * Supports programs that set a file's ACL before they write its contents. tar creates a file, sets
+ * its attributes, and only then opens it for writing. That works on a local disk, but here the ACL
+ * of a read-only znode would deny the write.
+ *
+ * So when such a program sets an ACL that denies writing on a file that it has just created, the
+ * mount turns the file back into an in-memory file (memfile.h). It deletes the znode, and later
+ * creates it again with the first data and the ACL in a single request.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,12 +20,15 @@ struct core;
 struct inode;
 struct request;
 
-/* Whether the file has never been written, and the ACL would forbid writing it. */
+/* Returns true if the file has never been written and is not open, the ACL would deny this mount
+ * write access, and there is room for another in-memory file. */
 bool acl_first_may_apply(const struct core *core, const struct inode *inode,
                          const struct ACL_vector *acl);
 
-/* Sets the ACL in that way if the calling process, maker, is a replacer that may have created the file. started_ms is the result
- * of PROC_QUERY_REPLACER. False: nothing has been done. The caller frees the ACL in either case. */
+/* Deletes the file's znode, and keeps the file in memory with this ACL. This happens only if the
+ * option replacers names the calling process, `maker`, and that process may have created the file.
+ * started_ms is the result of PROC_QUERY_REPLACER. Returns false if nothing was done. The caller
+ * frees the ACL in either case. */
 bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *acl, pid_t maker,
                    int64_t started_ms);
 

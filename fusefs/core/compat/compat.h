@@ -2,12 +2,15 @@
 #ifndef FUSEFS_CORE_COMPAT_COMPAT_H
 #define FUSEFS_CORE_COMPAT_COMPAT_H
 
-/* Connects the modules of this directory to file/ and tree/. */
+/* Provides the callbacks through which the lower layers, file/ and tree/, call the workarounds for
+ * particular programs and kernels in compat/. */
 #include "fusefs/core/file/compat_hooks.h"
 
 extern const struct compat_hooks compat_hook_table;
 
-/* For cache.keeps_pages: handle_keeps_pages, with the files of names_needs_new_inode selected too. */
+/* Implements the callback cache.keeps_pages: returns true if the cached pages of an open file must
+ * not change. It calls handle_keeps_pages, and treats files that match names_needs_new_inode as if
+ * the option replace selected them. */
 bool compat_keeps_pages(const struct inode *inode, bool is_selected);
 
 #endif

@@ -19,11 +19,13 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* A file that changed twice within this time, or was opened for writing, is expected to change again. */
+/* A file is expected to change again if, within this time, it changed twice or was opened for
+ * writing. */
 enum { CALM_MS = 300 };
-/* Between two pages that the kernel reads for one read(2). */
+/* The longest expected pause between two READ requests that belong to the same read(2). */
 enum { PAGED_MS = 10 };
-/* Too short to open a file, read it, learn of a remote change and read again. */
+/* This time is too short for a program to open a file, read it, learn of a remote change and read
+ * it again. */
 enum { JUST_OPENED_US = 250 };
 enum { NS_PER_MS = 1000000 };
 
@@ -32,7 +34,8 @@ bool page_cache_is_stale(const struct handle *h)
     return h->cached && h->value && h->value->mzxid != h->node->stat.mzxid;
 }
 
-/* Whether the reader has read nothing yet. If the kernel had the pages, only the time indicates that. */
+/* Returns true if the reader seems to have read nothing yet. If the kernel already had the pages,
+ * reads are invisible to the daemon, and the only evidence is the time since the open. */
 static bool is_unread(const struct handle *h)
 {
     bool has_read_none = h->cached->had_no_pages && h->inode->pages->reads == h->cached->page_reads;
@@ -66,7 +69,8 @@ bool page_cache_keeps_size(const struct inode *inode)
     return false;
 }
 
-/* Whether a cached reader may get pages of another version. They count as gone once the kernel reads new ones. */
+/* Returns true if the kernel may serve a reader cached pages of a version other than mzxid. Old
+ * pages are assumed to be gone once the kernel reads new pages. */
 static bool may_have_other_pages(const struct inode *inode, int64_t mzxid)
 {
     bool may_have_pages = inode->pages->mzxid != 0 || inode->pages->invalidations > 0;
@@ -158,7 +162,8 @@ void page_cache_note_write(struct inode *inode)
     }
 }
 
-/* New pages end page_cache_may_revert for every reader of the inode, and that decides which version save_file records. */
+/* Once the kernel reads new pages, page_cache_may_revert is false for every reader of the inode.
+ * That changes which version save_file records, so the affected handles are marked as dirty. */
 void page_cache_note_new_pages(struct inode *inode)
 {
     list_for_each (l, &open_files_of(inode)->handles) {
@@ -197,7 +202,8 @@ void page_cache_advance_readers(struct inode *inode)
     }
 }
 
-/* Older pages are gone if they were invalidated, or if the kernel lacks the first one. */
+/* The pages of older versions are assumed to be gone if they were invalidated, or if the kernel has
+ * to request the file's first page. */
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;
@@ -237,14 +243,15 @@ void page_cache_before_entry(struct core *core, struct inode *inode)
     }
 }
 
-/* ---- GETATTR ----------------------------------------------------------------------------------------------------------- */
+/* ---- GETATTR --------------------------------------------------------------------------------- */
 
 bool page_cache_needs_offset(const struct inode *inode, const struct handle *h)
 {
     return handle_find(inode, handle_is_old) || (h && h->cached && h->cached->left);
 }
 
-/* Returns the handle that this thread's fstat may refer to: its own newest, or else a stale one. */
+/* Returns the handle to which this thread's fstat probably refers: the newest handle that the
+ * thread has opened, or else a handle on an older version of the file, or NULL. */
 static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
 {
     struct handle *own = NULL;
@@ -254,7 +261,7 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
         if (thread_is_same(h->opener.thread, thread)) {
             own = h;
             if (h->cached) {
-                h->cached->paged_ms = 0; /* it is not within a read(2) */
+                h->cached->paged_ms = 0; /* the thread is not inside a read(2) */
             }
         }
         old = handle_is_old(h) ? h : old;
@@ -262,7 +269,8 @@ static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
     return own ? own : old;
 }
 
-/* Whether a stale handle at this offset will continue in its version. */
+/* Returns true if a handle on an older version of the file will keep that version when it reads at
+ * this offset. */
 static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
 {
     struct pass pass = h->reader.pass;
@@ -271,7 +279,8 @@ static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
     return handle_is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
 }
 
-/* Keeps the version for page_cache_revert, unless the kernel has pages of the present one. */
+/* Remembers the version that h is about to leave, so that page_cache_revert can return to it. This
+ * is unnecessary if the kernel already has pages of the current version. */
 static void leave(struct handle *h)
 {
     if (page_cache_may_revert(h)) {
@@ -283,7 +292,9 @@ static void leave(struct handle *h)
     h->cached->left_reads = h->inode->pages->reads;
 }
 
-/* A stale reader is about to read at this offset. Returns true if it continues in its version; otherwise moves it on. */
+/* Decides which version a reader of an older version gets when it next reads at this offset.
+ * Returns true if the reader keeps its version. Otherwise switches it to the current version, and
+ * returns false. */
 static bool continues_at(struct handle *h, off_t offset)
 {
     bool goes_on = offset > 0 && !h->reader.pass.is_over;
@@ -295,7 +306,7 @@ static bool continues_at(struct handle *h, off_t offset)
         return false;
     }
     if (goes_on) {
-        h->reader.pass.has_read = true; /* from cached pages */
+        h->reader.pass.has_read = true; /* the earlier reads were served from cached pages */
         h->reader.pass.is_over = (size_t)offset >= h->value->len;
     } else {
         leave(h);
@@ -305,12 +316,14 @@ static bool continues_at(struct handle *h, off_t offset)
     return goes_on;
 }
 
-/* Returns the handle whose version is reported; NULL for the present version. */
+/* Returns the handle whose version of the file the GETATTR reply should describe, or NULL if it
+ * should describe the current version. */
 static const struct handle *choose(struct inode *inode, struct handle *h,
                                    const struct proc_query *where, bool is_discarded,
                                    bool *is_reverted)
 {
-    off_t at = where->found < 0 ? 0 : where->found; /* an unknown reader starts over */
+    /* If the reader's offset is unknown, assume that it reads from the beginning. */
+    off_t at = where->found < 0 ? 0 : where->found;
     bool is_reading = h && h->cached && !where->only_asks;
     *is_reverted = is_reading && page_cache_revert(h, at);
     struct handle *own = h ? h : handle_find_changed(inode, where->thread);
@@ -331,9 +344,10 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
     return is_kept ? subject : NULL;
 }
 
-/* Returns nanoseconds for the mtime that make the kernel invalidate wrong pages (FUSE_AUTO_INVAL_DATA). The true mtime is not
- * enough: two versions can have the same time and size. The kernel may discard a reply, so the value is repeated until it has
- * read new pages and no stale reader is left. */
+/* Returns the nanoseconds of the mtime, altered if necessary so that the kernel invalidates
+ * outdated pages (FUSE_AUTO_INVAL_DATA). The true mtime is not enough, because two versions can
+ * have the same time and size. The kernel may discard a reply, so the altered value is repeated
+ * until the kernel has read new pages and no reader of an older version is left. */
 static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
 {
     bool is_in_doubt = may_have_other_pages(inode, wanted);
@@ -350,7 +364,7 @@ double page_cache_getattr(struct core *core, struct inode *inode, struct handle 
                           const struct proc_query *where, bool is_discarded, struct stat *out)
 {
     if (h && h->cached) {
-        early_reader_note_read(h); /* it is about to, from cached pages */
+        early_reader_note_read(h); /* the handle is about to read from cached pages */
     }
     bool is_reverted;
     const struct handle *seen_by = choose(inode, h, where, is_discarded, &is_reverted);

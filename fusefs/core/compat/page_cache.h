@@ -3,13 +3,19 @@
 #define FUSEFS_CORE_COMPAT_PAGE_CACHE_H
 
 /*
- * -o page_cache: readers of a file that is not being changed use the kernel's page cache. Before Linux 6.6, shared mappings
- * need that. Without the option no handle is cached, and this module has no effect.
+ * Implements -o page_cache, which lets the readers of a file use the kernel's page cache while the
+ * file is not being changed. Before Linux 6.6, shared mappings require the page cache. Without the
+ * option, no handle uses the page cache and this module has no effect.
  *
- * The kernel keeps one size and one set of pages per inode, and the daemon does not see cached reads. When a file changes under
- * cached readers, only its attributes are invalidated, so the kernel sends GETATTR before each of their reads. The reader's
- * offset, from /proc, then decides whether it continues in its version or starts over, which invalidates the pages. New readers
- * use direct I/O until no stale reader is left. docs/dev/mount.md lists the races that remain.
+ * A "cached reader" is a handle that reads through the page cache. It is "stale" if it reads an
+ * older version than the znode has now. A "pass" is one sequential read through the file.
+ *
+ * The kernel keeps one size and one set of pages per inode, and the daemon does not see reads that
+ * are served from those pages. When a file with cached readers changes, the mount invalidates only
+ * its attributes, so the kernel sends GETATTR before each of their reads. The mount then finds the
+ * reader's offset in /proc, and decides whether the reader continues with its old version or starts
+ * over with the new version, which invalidates the pages. New readers use direct I/O until no stale
+ * reader is left. docs/dev/mount.md lists the races that remain.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,88 +29,114 @@ struct proc_query;
 struct stat;
 struct value;
 
-/* The kernel's pages may be of several versions. */
+/* A value of inode_page_cache.mzxid: the kernel's pages may belong to several versions of the
+ * file. */
 enum { PAGES_UNSURE = -1 };
 
-/* What the kernel has cached of a file, from its first open for reading on. */
+/* Tracks what the kernel has cached of a file. It is allocated at the first open for reading. */
 struct inode_page_cache {
-    int64_t mzxid;          /* version of the pages; 0: none, or PAGES_UNSURE */
-    bool size_moved;        /* a local write has changed the size under a reader */
-    unsigned reads;         /* READ requests for pages so far */
-    unsigned invalidations; /* of wrong pages; 0: all are of one version */
+    int64_t mzxid;   /* version of the cached pages; 0 if none, or PAGES_UNSURE */
+    bool size_moved; /* a local write may have changed the size while a reader had the file open */
+    unsigned reads;  /* number of READ requests for pages so far */
+    /* Counts how often outdated pages were invalidated. It is 0 if all pages are of one version. */
+    unsigned invalidations;
 };
 
-/* Of a cached reader. Its inode has the part above. */
+/* The state of a handle that reads through the page cache. The handle's inode always has a struct
+ * inode_page_cache. */
 struct handle_page_cache {
-    int64_t opened_us;     /* monotonic */
-    unsigned page_reads;   /* the inode's count at the open */
-    bool had_no_pages;     /* of this version, at the open */
-    int64_t paged_ms;      /* monotonic time of the open, or of the last READ */
-    struct value *left;    /* counted; the previous version, until the kernel has read new pages */
-    unsigned left_reads;   /* the inode's count when the reader left that version */
-    unsigned poll_reports; /* of the last change, since the last READ; see notify/poll.h */
+    int64_t opened_us;   /* monotonic time of the open */
+    unsigned page_reads; /* the value of inode_page_cache.reads at the open */
+    bool had_no_pages;   /* at the open, the kernel had no pages of this version */
+    int64_t paged_ms;    /* monotonic time of the open, or of the last READ */
+    /* The version that the reader used before its current version, kept until the kernel has read
+     * new pages. Holds a reference. */
+    struct value *left;
+    /* The value of inode_page_cache.reads when the reader switched away from the version in
+     * `left`. */
+    unsigned left_reads;
+    /* How often poll has reported the last change since the last READ; see notify/poll.h. */
+    unsigned poll_reports;
 };
 
-/* ---- predicates -------------------------------------------------------------------------------------------------------- */
+/* ---- predicates ------------------------------------------------------------------------------ */
 
-/* Whether h is a cached reader of an older version. */
+/* Returns true if h reads through the page cache, and reads an older version than the znode has
+ * now. */
 bool page_cache_is_stale(const struct handle *h);
 
-/* Whether a cached reader is within a pass, as far as the daemon has seen. */
+/* Returns true if a handle that uses the page cache seems to be about to read the file, or to be
+ * partway through it. The daemon cannot be sure, since it does not see reads of cached pages. */
 bool page_cache_is_in_pass(const struct handle *h);
 
-/* Whether a stale reader needs the size that the kernel has for the rest of its pass. */
+/* Returns true if the kernel must keep the file size that it has cached, because a reader is still
+ * partway through an older version of the file. */
 bool page_cache_keeps_size(const struct inode *inode);
 
-/* Whether page_cache_revert may still apply to h: it has read nothing since it moved on. */
+/* Returns true if page_cache_revert can still return h to its previous version, because the kernel
+ * has read no pages of the file since h switched versions. */
 bool page_cache_may_revert(const struct handle *h);
 
-/* Whether the kernel may cache the attributes, as far as cached readers are concerned. */
+/* Returns true if no reader that uses the page cache is on an older version or could get outdated
+ * pages. Only then may the kernel cache the file's attributes. */
 bool page_cache_is_current(const struct inode *inode);
 
-/* ---- operations -------------------------------------------------------------------------------------------------------- */
+/* ---- operations ------------------------------------------------------------------------------ */
 
-/* Lets a new reader use the page cache if the option and the file allow it, and updates the flags of the reply. */
+/* Lets a new reader use the page cache if the option and the file allow it, and sets direct_io and
+ * keep_cache for the reply to the open. */
 void page_cache_open(struct handle *h, struct fuse_file_info *fi);
 
-/* Makes h a cached reader again after a takeover. */
+/* Restores h as a handle that reads through the page cache, after a new daemon has taken over. */
 void page_cache_resume(struct handle *h);
 
-/* Frees h->cached, if there is one. */
+/* Frees h->cached, which may be NULL. */
 void page_cache_free_part(struct handle *h);
 
-/* Records that the kernel's pages are of no known version. The inode has a struct inode_page_cache. */
+/* Records that the version of the kernel's cached pages is no longer known. inode->pages must not
+ * be NULL. */
 void page_cache_forget(struct inode *inode);
 
-/* Records a local write, which may change the kernel's size. */
+/* Records a local write, which may change the file size that the kernel has cached. */
 void page_cache_note_write(struct inode *inode);
 
-/* Records that a cached reader gets pages of an in-memory file; see page_cache_revert. */
+/* Records that the kernel is reading new pages of the file, for example of an in-memory file. After
+ * that, page_cache_revert no longer returns any reader to its previous version. */
 void page_cache_note_new_pages(struct inode *inode);
 
-/* With this option O_TRUNC arrives as a SETATTR after the OPEN, because an atomic one would cut cached readers short. Sets *out
- * to the handle that this thread is truncating, or NULL. Returns ESTALE, on which the kernel repeats the open, if the caller
- * is unknown and there are several candidates. */
+/*
+ * Finds the handle that this thread has just opened and is now truncating, and stores it or NULL in
+ * *out. With -o page_cache, O_TRUNC arrives as a SETATTR after the OPEN, because an atomic O_TRUNC
+ * would cut short the readers that use the page cache.
+ *
+ * Returns 0, or ESTALE if the calling thread is unknown and several handles match. ESTALE makes the
+ * kernel repeat the open.
+ */
 int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct handle **out);
 
-/* Returns a reader to its previous version if the kernel discarded the reply that moved it on. True: it did, and the
- * kernel's size is wrong. */
+/* Returns a reader to its previous version of the file, if the kernel has discarded the reply that
+ * switched the reader to a newer version. Returns true in that case, which means that the file size
+ * in the kernel is wrong. */
 bool page_cache_revert(struct handle *h, off_t offset);
 
-/* Records that the kernel gets pages of h's version. */
+/* Records that the kernel is reading pages of the version of the file that h holds. */
 void page_cache_note_read(struct handle *h, off_t offset);
 
-/* Moves stale readers to the present version if they poll, or if the file has only grown. */
+/* Switches page cache readers from an older version to the current version, if they poll the file
+ * or if the file has only grown. */
 void page_cache_advance_readers(struct inode *inode);
 
-/* Call before a LOOKUP reply whose attributes are not to be cached. */
+/* Invalidates the inode's attributes if a reader still needs the old file size, so that the kernel
+ * does not apply the new size. Call this before a LOOKUP reply whose attribute timeout is 0. */
 void page_cache_before_entry(struct core *core, struct inode *inode);
 
-/* Whether a GETATTR needs the caller's offset (PROC_QUERY_OFFSET). h may be NULL. */
+/* Returns true if the reply to a GETATTR depends on the caller's file offset, which
+ * PROC_QUERY_OFFSET finds. h may be NULL. */
 bool page_cache_needs_offset(const struct inode *inode, const struct handle *h);
 
-/* Fills in the reply to a GETATTR, and returns its timeout. where: the result of PROC_QUERY_OFFSET. is_discarded: the inode was
- * invalidated since the request was sent, so the kernel will not apply the reply. */
+/* Fills in the attributes for the reply to a GETATTR, and returns how many seconds the kernel may
+ * cache them. `where` is the result of PROC_QUERY_OFFSET. is_discarded is true if the inode was
+ * invalidated after the kernel sent the request, so that the kernel will not apply the reply. */
 double page_cache_getattr(struct core *core, struct inode *inode, struct handle *h,
                           const struct proc_query *where, bool is_discarded, struct stat *out);
 

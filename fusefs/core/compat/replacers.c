@@ -9,11 +9,11 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* The last open for reading. */
+/* Records which thread last opened the file for reading, and when. */
 struct inode_last_reader {
     pid_t thread;
-    int64_t opened_ms;   /* monotonic */
-    int64_t previous_ms; /* of the last open by another thread; 0: none */
+    int64_t opened_ms;   /* monotonic time of the last open */
+    int64_t previous_ms; /* time of the last open by a different thread, or 0 if none */
 };
 
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
@@ -28,7 +28,8 @@ void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms)
     inode->last_reader->opened_ms = now_ms;
 }
 
-/* Whether the thread may have opened the file for reading since that monotonic time. */
+/* Returns true if the thread may have opened the file for reading since the monotonic time
+ * since_ms. */
 static bool may_have_read(const struct inode *inode, pid_t thread, int64_t since_ms)
 {
     const struct inode_last_reader *last = inode->last_reader;
@@ -49,7 +50,8 @@ bool replacers_is_replacing(const struct request *r, const struct inode *inode, 
            !may_have_read(inode, r->thread, started_ms);
 }
 
-/* The multi always fails, at its last step at the latest. */
+/* The multi changes nothing, because it always fails: its last operation checks the znode that it
+ * has just deleted. */
 void replacers_dry_run(struct request *r, const char *path, int32_t version, zkc_done_fn done,
                        void *arg)
 {

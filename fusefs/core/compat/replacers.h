@@ -3,9 +3,10 @@
 #define FUSEFS_CORE_COMPAT_REPLACERS_H
 
 /*
- * -o replacers: programs that replace a file by unlinking it and creating it again. Their unlink is deferred (deferred_unlink.h),
- * so that the znode survives. A file that the program may have read is exempt: mv and tar --remove-files read what they delete
- * for good.
+ * Implements -o replacers, which names programs that replace a file by unlinking it and creating it
+ * again. The mount defers the unlink of such a program (deferred_unlink.h), so that the znode
+ * survives. The unlink is not deferred if the program may have read the file, because mv and tar
+ * --remove-files read a file before they delete it permanently.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,13 +18,15 @@ struct core;
 struct inode;
 struct request;
 
-/* Records an open for reading. */
+/* Records that the thread has opened the file for reading. */
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms);
 
-/* Whether an unlink of the inode could be deferred: it is an ephemeral, or a file without a writer. inode may be NULL. */
+/* Returns true if an unlink of the inode could be deferred. That requires a connection, and a file
+ * that is either ephemeral or not open for writing. inode may be NULL. */
 bool replacers_may_apply(const struct core *core, const struct inode *inode);
 
-/* Whether this unlink is to be deferred. started_ms is the result of PROC_QUERY_REPLACER. */
+/* Returns true if this unlink should be deferred, because the caller is probably replacing the
+ * file. started_ms is the result of PROC_QUERY_REPLACER. */
 bool replacers_is_replacing(const struct request *r, const struct inode *inode, int64_t started_ms);
 
 /* Tests whether the znode could be set and deleted now, without changing it. */

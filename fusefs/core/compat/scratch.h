@@ -3,15 +3,20 @@
 #define FUSEFS_CORE_COMPAT_SCRATCH_H
 
 /*
- * Scratch files: the swap files, backups and temporary copies of editors and tools, recognized by name (names.h). While
- * in use they are in-memory files (memfile.h) that only this mount shows. One that is neither renamed nor deleted is stored:
+ * Handles scratch files: the swap files, backups and temporary copies that editors and tools
+ * create. The mount recognizes them by name (names.h). While they are in use, they are in-memory
+ * files (memfile.h) that only this mount shows. A scratch file that is neither renamed nor deleted
+ * is eventually stored in ZooKeeper:
  *
- *      closed and unused for a moment    at once; if only its creator would use it, as soon as that exits
- *      kept open                         after half a minute, like a dirty page
- *      of an editor's session            when the editor exits
- *      fsync, lock or unmount            at once (create_barrier.h)
+ *      state of the file               when it is stored
+ *      closed and unused for a moment  at once; a file that only its creator uses is stored
+ *                                      as soon as the creator exits
+ *      kept open                       after half a minute, like a dirty page
+ *      part of an editor's session     when the editor exits
+ *      fsync, lock or unmount          at once (create_barrier.h)
  *
- * Without an ACL of its own, a copy (f~) gets that of its original, so that it is not more widely readable.
+ * A copy such as f~ that has no ACL of its own gets the ACL of the original file, so that the copy
+ * is not readable by more clients than the original.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,31 +27,41 @@ struct inode;
 struct memfile;
 struct op;
 
-/* Whether a rename to this name makes a scratch file. */
+/* Returns true if the name matches the option scratch, so that renaming a file to this name makes
+ * it a scratch (temporary) file. */
 bool scratch_is_name(const struct core *core, const char *name);
 
-/* Whether the name is a scratch name, and also that of a lock file, NAME.lock. */
+/* Returns true if the name matches the option scratch and also has the form of a lock file,
+ * NAME.lock. */
 bool scratch_is_lock(const struct core *core, const char *name);
 
-/* Whether a process that renames the file to this name in dir seems to be about to save it. The name then contains the file's, is a
- * scratch name without the help of mkstemp, and is no lock. A name that may be a claim counts only in an in-place edit, or if the
- * process has the new contents in a scratch file beside it. process may be 0. */
+/*
+ * Returns true if a process that renames the file to this name in dir seems to be making a backup
+ * before it saves the file. The new name must be in the same directory, contain the old name, match
+ * the option scratch without the mkstemp patterns, and not be the name of a lock file.
+ *
+ * A rename to a name such as *.tmp could also be a worker claiming a job. It counts as a backup
+ * only during an in-place edit, or if the process has put the new contents into a scratch file in
+ * the same directory. process may be 0 if it is unknown.
+ */
 bool scratch_is_backup(const struct core *core, const struct inode *file, const struct inode *dir,
                        const char *name, pid_t process, bool is_in_place_edit);
 
-/* Whether this CREATE or MKNOD makes one, by its name and flags. */
+/* Returns true if this CREATE or MKNOD creates a scratch (temporary) file, judging by its name and
+ * flags. */
 bool scratch_is_created_by(const struct core *core, const struct op *op);
 
-/* Whether the file is an editor's swap, lock or auto-save file. */
+/* Returns true if the file is an editor's swap, lock or auto-save file. */
 bool scratch_is_session(const struct inode *inode);
 
-/* Whether it is the file with which vim tests a directory. */
+/* Returns true if the inode is the file that vim creates to test a directory. */
 bool scratch_is_vim_probe(const struct inode *inode);
 
-/* Returns the time until the file is to be stored or checked again. */
+/* Returns the number of milliseconds until the scratch file must be stored or checked again. */
 int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms);
 
-/* Queries whether the processes that scratch files wait for still run. */
+/* Queries /proc to find out whether the creators of scratch files are still running. This is done
+ * only for files whose time of storing depends on their creator's exit. */
 void scratch_query_creators(struct core *core);
 void scratch_note_exit(struct core *core, pid_t process);
 
