@@ -13,15 +13,16 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/refresh_plan.h"
 
-/* Inodes and jobs that one step takes from the queues, whether or not they still need a request. */
+/* The maximum number of inodes and jobs that one step takes from the queues, including those that
+ * no longer need a request. */
 enum { TURNS_MAX = 4096 };
 
-/* An inode that waits for room in the window. */
+/* An inode that is queued until the limit on background requests allows it to be read. */
 struct due_read {
     struct list link;
     struct inode *inode;
-    enum background_priority priority; /* of its queue */
-    bool is_stale;                     /* it is there because of a new session */
+    enum background_priority priority; /* identifies the queue that holds this entry */
+    bool is_stale;                     /* the inode was queued because of a new session */
 };
 
 struct background_job {
@@ -56,9 +57,10 @@ size_t background_count(const struct core *core)
     return core->background->due_count + core->background->job_count + is_scanning(core);
 }
 
-/* ---- queueing ---------------------------------------------------------------------------------------------------------- */
+/* ---- queueing -------------------------------------------------------------------------------- */
 
-/* Returns the highest priority that has work; BACKGROUND_PRIORITY_COUNT: none. */
+/* Returns the highest priority that has queued work, or BACKGROUND_PRIORITY_COUNT if all queues are
+ * empty. */
 static enum background_priority first_queued(const struct background *b)
 {
     enum background_priority priority = 0;
@@ -85,7 +87,7 @@ bool background_is_urgent(const struct inode *inode)
     return !inode->parent || inode->dir.has_negative_entries || inode_is_open(inode);
 }
 
-/* Queues the inode, or raises its priority. */
+/* Queues the inode, or raises its priority if it is already queued. Returns its queue entry. */
 static struct due_read *defer(struct core *core, struct inode *inode,
                               enum background_priority priority)
 {
@@ -137,7 +139,7 @@ void background_submit(struct core *core, enum background_priority priority, uns
     core->background->job_count++;
 }
 
-/* ---- after a new session ----------------------------------------------------------------------------------------------- */
+/* ---- after a new session --------------------------------------------------------------------- */
 
 void background_scan_begin(struct core *core)
 {
@@ -150,7 +152,8 @@ void background_scan_one(struct core *core, struct inode *inode)
         return;
     }
     if (inode->kind == INODE_FILE && cache_is_watched(inode)) {
-        /* It has been read since. A predecessor's invalidation may have been lost, though. */
+        /* The file has already been reread in this session. Invalidate its attributes anyway,
+         * because an invalidation by the previous daemon may have been lost in a takeover. */
         core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     } else if (inode_is_needed(inode)) {
         bool is_urgent = background_is_urgent(inode);
@@ -167,7 +170,7 @@ void background_scan_some(struct core *core)
     }
 }
 
-/* ---- waiting for the urgent ones --------------------------------------------------------------------------------------- */
+/* ---- waiting for urgent reads ---------------------------------------------------------------- */
 
 static bool has_unsent_urgent(const struct core *core)
 {
@@ -192,14 +195,15 @@ static void on_barrier(void *arg, const struct zkc_result *result)
     struct background *b = core->background;
     (void)result;
     b->has_barrier = false;
-    if (core->requests.awaited > 0) { /* one of them was refused */
+    if (core->requests.awaited > 0) { /* an urgent read was refused and is being retried */
         list_move_all(&b->covered, &b->waiters);
     } else {
         wait_queue_wake(&b->covered, ZOK);
     }
 }
 
-/* Replies come in order, so the reply to one more read shows that those before it have been handled. */
+/* Sends a barrier read if callbacks are waiting and all urgent reads have been sent. Replies arrive
+ * in order, so the barrier's reply proves that all earlier reads have been handled. */
 static void send_barrier(struct core *core)
 {
     struct background *b = core->background;
@@ -218,7 +222,7 @@ void background_release_waiters(struct core *core)
     wait_queue_wake(&core->background->waiters, ZKC_OFFLINE);
 }
 
-/* ---- taking turns ------------------------------------------------------------------------------------------------------ */
+/* ---- running queued work --------------------------------------------------------------------- */
 
 static void read_inode(struct core *core, struct list *queue)
 {
@@ -240,7 +244,8 @@ static void run_job(struct core *core, struct list *queue, bool is_due)
     free(job);
 }
 
-/* False: nothing is queued, or it does not fit. */
+/* Starts the queued read or job with the highest priority. Returns false if nothing is queued, or
+ * if starting it would exceed the limit on background requests. */
 static bool take_turn(struct core *core)
 {
     enum background_priority priority = first_queued(core->background);

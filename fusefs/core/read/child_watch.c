@@ -15,7 +15,7 @@
 
 struct renewal {
     struct core *core;
-    struct inode *dir; /* referenced */
+    struct inode *dir; /* holds a reference */
 };
 
 void child_watch_renew(struct core *core, struct inode *dir)

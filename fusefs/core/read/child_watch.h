@@ -3,14 +3,15 @@
 #define FUSEFS_CORE_READ_CHILD_WATCH_H
 
 /*
- * Every directory whose listing is cached has a child watch of its own. A recursive watch is no substitute: servers filter its
- * events by the ACL of each znode, and those of a child watch by the ACL of the directory.
+ * Keeps a child watch on every directory whose listing is cached, even if the directory also has a
+ * recursive watch. A recursive watch is no substitute, because servers filter its events by the ACL
+ * of each child, whereas they filter the events of a child watch by the ACL of the directory.
  *
- * The child watch reports that the listing has changed. The recursive watch only saves the transfer of the names
- * (listing_delta.h):
+ * The child watch reports that the listing has changed. The events of the recursive watch name the
+ * created and deleted children, which only saves transferring the whole listing (listing_delta.h):
  *
- *      child event --> set the watch again, read the Stat --> cversion matches the events: apply them
- *                                                         +-> it does not: getChildren
+ *      child event --> set the watch again, --> cversion matches the events: apply them
+ *                      and read the Stat    +-> cversion does not match: getChildren
  */
 #include <stdbool.h>
 
@@ -20,11 +21,14 @@ struct inode;
 /* Sets the directory's child watch, and compares its Stat with the cached listing. */
 void child_watch_renew(struct core *core, struct inode *dir);
 
-/* Renews the watch if the inode is a directory that only a recursive watch covers. */
+/* Sets the child watch again if the inode is a directory whose listing is covered only by a
+ * recursive watch. */
 void child_watch_ensure(struct core *core, struct inode *inode);
 
-/* Records a child event. Returns whether the listing has to be refreshed now. If the recursive watch has reported only lock
- * entries, the watch is renewed after a pause instead, so that a contended lock does not cause requests from every mount. */
+/* Records that the inode's child watch has fired. Returns true if the caller must refresh the
+ * listing now. If the recursive watch has reported only changes to lock entries, returns false and
+ * renews the child watch after a delay, so that a contended lock does not cause requests from every
+ * mount. */
 bool child_watch_on_event(struct core *core, struct inode *inode);
 
 #endif

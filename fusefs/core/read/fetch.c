@@ -26,7 +26,7 @@ void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg)
     fetch_batch_leave(b);
 }
 
-/* Makes one read of the node, whose result is that of the whole. */
+/* Sends a single read of the inode's znode, and passes its result to done. */
 static void fetch_one(struct core *core, struct inode *inode, void (*request)(struct fetch_read *r),
                       done_fn done, void *arg)
 {
@@ -45,10 +45,11 @@ void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg
     fetch_one(core, inode, fetch_request_value, done, arg);
 }
 
-/* What is read once for all who wait in a list of the inode. */
+/* The callback argument of a read that is sent once for all callers in one of the inode's wait
+ * queues. */
 struct shared_fetch {
     struct core *core;
-    struct inode *inode; /* referenced */
+    struct inode *inode; /* holds a reference */
 };
 
 static struct shared_fetch *shared_fetch_new(struct core *core, struct inode *inode)
@@ -102,7 +103,7 @@ void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, voi
     fetch_one(core, inode, request_value_among_many, done, arg);
 }
 
-/* ---- arming ------------------------------------------------------------------------------------------------------------ */
+/* ---- arming: reading and watching all children of a directory -------------------------------- */
 
 bool fetch_is_partial(struct core *core, struct inode *dir)
 {
@@ -118,7 +119,7 @@ bool fetch_is_partial(struct core *core, struct inode *dir)
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming)
 {
     if (!dir->dir.listing || dir->dead) {
-        arming->rc = ZNONODE; /* nobody needs them any more */
+        arming->rc = ZNONODE; /* the directory is gone, or its listing is no longer cached */
         return;
     }
     size_t count = fetch_is_partial(core, dir) ? 0 : dir->dir.listing->count;
@@ -162,7 +163,7 @@ static void on_armed(void *arg, int rc)
         }
         inode_fetch_wake(dir, FETCH_ARM, rc);
         if ((rc == ZOPERATIONTIMEOUT || rc == ZKC_OFFLINE) && core->session.is_connected) {
-            refetch_on_connected(core); /* which has come before this answer */
+            refetch_on_connected(core); /* the mount reconnected before this result arrived */
         } else if (backoff_applies(rc) && core->session.is_connected) {
             refetch_arm_later(core);
         }

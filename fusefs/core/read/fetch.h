@@ -3,12 +3,14 @@
 #define FUSEFS_CORE_READ_FETCH_H
 
 /*
- * Reads with a watch, for an operation that waits for them. All requests of one call leave in one burst, and their answers
- * bring the cache up to date (fetch_read.h). What is read because a watch fired is in refetch.h.
+ * Reads znodes into the cache and sets watches on them, for an operation that waits for the result.
+ * All requests of one call are sent together, and their replies update the cache (fetch_read.h).
+ * The reads that follow a watch event are in refetch.h.
  *
- * done gets ZOK or the rc of what failed, and is called before the function returns if nothing has to be read. It may be NULL.
- * The caller holds the inode until then. An answer may replace the inode, so the live one has to be looked up by its path
- * afterwards.
+ * The callback `done`, which may be NULL, receives ZOK or the result code of the failed read. If
+ * nothing has to be read, it is called before the function returns. The caller must hold a
+ * reference to the inode until done is called. A reply may replace the inode, so the caller must
+ * afterwards look up the current inode by its path.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,35 +21,42 @@ struct core;
 struct inode;
 struct zkc_result;
 
-/* Arming a directory takes three requests for each name. So a large one is armed only after one path walk through it for
- * each so many names. */
+/* Arming a directory (reading and watching all its children) takes three requests per child. So a
+ * large directory is armed only after it has had one path walk for every FETCH_NAMES_PER_PASS
+ * children. */
 enum { FETCH_NAMES_PER_PASS = 100 };
 
-/* Reads the data and the Stat of the inode's znode; the names of its children, unless it is known to have none; and its ACL,
- * unless that is known. */
+/* Reads the data and the Stat of the inode's znode. Also reads the names of its children unless it
+ * is known to have none, and its ACL unless the ACL is already known. */
 void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg);
 
-/* Reads the data and the Stat only. */
+/* Reads the data and the Stat of the inode's znode, but not its children. With -o posix, also reads
+ * the ACL if it is unknown. */
 void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg);
 
-/* Reads the ACL only, for the mode bits. All who want it at a time share one request. */
+/* Reads only the znode's ACL, from which the mode bits are derived. Concurrent callers share one
+ * request. */
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
-/* Whether that request is in flight. */
+/* Returns true if a request of fetch_perms is in flight for the inode. */
 bool fetch_is_reading_perms(const struct inode *inode);
 
-/* Takes in an answer of zk_request_get_acl about the inode's znode. */
+/* Updates the cache from the reply to a zk_request_get_acl for the inode's znode. */
 void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_result *result);
 
-/* Arms a directory: reads its children, each with a watch, up to the option child_watches. From then on nothing that happens in
- * it is missed. */
+/* Arms a directory, which means reading and watching each of its children, so that the mount misses
+ * no later change in the directory. If the directory has more children than the option
+ * child_watches allows, they are not watched individually. */
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads a directory's summary (dir_summary.h), or arms it if that is cheaper. done must be given. */
+/* Reads the summary of a directory's entries that stat needs (dir_summary.h). If it is cheaper,
+ * reads and watches all children instead (fetch_arm). done must not be NULL. */
 void fetch_summary(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* For read-ahead, whose requests are sent together: reads what is not known yet of Stat, kind and ACL. */
+/* Reads the inode's Stat, kind and ACL, as far as they are not yet known. This is for read-ahead,
+ * whose requests are sent together. */
 void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg);
-/* The same for fetch_value. */
+/* Reads the data and the Stat of the inode's znode for read-ahead, whose requests are sent
+ * together. */
 void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 #endif

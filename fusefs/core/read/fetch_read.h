@@ -3,13 +3,14 @@
 #define FUSEFS_CORE_READ_FETCH_READ_H
 
 /*
- * One read of one znode, from its ZooKeeper request to what the cache learns of its answer; private to this folder. A read
- * either belongs to a batch, which somebody waits for, or is made in the background because a watch fired. An answer may show
- * that more has to be read, which the same batch then waits for.
+ * Carries a single read of a znode from its ZooKeeper request to the update of the cache. This
+ * header is private to read/. A read either belongs to a batch, for which a caller waits, or runs
+ * in the background, for example because a watch has fired. A reply may show that more has to be
+ * read, and the same batch then waits for those reads too.
  *
- *      fetch.c, refetch.c --> fetch_planned --> ask --> answer --> cache_learn_...
- *                                 ^                                  |
- *                                 +--------- refresh_plan_after_answer -------+
+ *      fetch.c, refetch.c --> fetch_planned --> request --> reply --> cache_learn_...
+ *                                  ^                                        |
+ *                                  +------- refresh_plan_after_answer ------+
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,76 +24,92 @@ struct core;
 struct inode;
 struct refresh_plan;
 
-/* Several reads that end in one call of done. */
+/* A group of reads. The callback `done` is called once, when all of them have completed. */
 struct fetch_batch {
-    int pending; /* reads, and others who have joined */
-    int rc;      /* ZOK, or why the read that decides failed */
+    int pending; /* number of unfinished reads and other users of the batch */
+    int rc;      /* the result for `done`: ZOK, or the error that made the batch fail */
     done_fn done;
     void *arg;
-    bool is_arming; /* it arms a directory, and fails if any read gets no answer */
+    /* The batch reads all children of a directory for fetch_arm. It fails if any read fails with an
+     * error other than ZNONODE or ZNOAUTH. */
+    bool is_arming;
 };
 
 struct fetch_read {
-    struct list link; /* in core->refetch->relists, while it is delayed */
+    struct list link; /* in core->refetch->relists, while the read is delayed */
     struct core *core;
-    struct inode *inode;       /* referenced, so that the node is not forgotten meanwhile */
-    char *path;                /* owned; what was asked for, whatever has become of the inode */
-    uint64_t successor;        /* node id of another inode that had the path at the reply, or 0 */
-    struct fetch_batch *batch; /* NULL: in the background, repeated until there is an answer */
-    bool decides;              /* its rc is the batch's */
-    bool arms;                 /* the children are read too */
-    bool is_alone;             /* nothing else is to be read because of the answer */
-    bool wants_new_value;      /* see refresh_plan.value_if_changed */
-    bool is_unreadable;        /* the data was refused: the stat is all there is */
-    bool is_one_of_many;       /* that are sent together */
-    bool is_of_names;          /* tells what names have come or gone, see renames.h */
-    bool is_by_delta; /* of names: reads the directory's Stat in their place, see listing_delta.h */
-    uint8_t acl_tries;     /* how often it was repeated because its ACL was missing */
-    uint16_t child_events; /* is_by_delta: inode->dir.child_watch.events when it was sent */
+    struct inode *inode; /* holds a reference, so that the inode is not freed during the read */
+    char *path; /* owned; the requested path, which stays the same if the inode is renamed */
+    /* The node id of a different inode that had this path when the reply arrived, or 0. */
+    uint64_t successor;
+    struct fetch_batch *batch; /* NULL for a background read, which is retried if it fails */
+    bool decides;              /* if this read fails, its error becomes the batch's result */
+    bool arms;                 /* after listing the directory, read and watch each child too */
+    bool is_alone;             /* the reply must not trigger follow-up reads */
+    /* Also read the data if the Stat shows a change; see refresh_plan.value_if_changed. */
+    bool wants_new_value;
+    bool is_unreadable;  /* the server denied reading the data, so only the Stat is available */
+    bool is_one_of_many; /* the request is sent together with many other requests */
+    bool is_of_names;    /* the reply may reveal created or deleted names; see renames.h */
+    /* Instead of listing the directory, read its Stat to confirm the changes that watch events have
+     * reported; see listing_delta.h. */
+    bool is_by_delta;
+    uint8_t acl_tries; /* how often the read was repeated because the ACL was missing */
+    /* With is_by_delta: the value of inode->dir.child_watch.events when the read was sent. */
+    uint16_t child_events;
 };
 
-/* Whether an answer with this rc says what there is in the tree. */
+/* Returns true if rc gives the state of the znode: it exists, is missing, or may not be read. */
 static inline bool fetch_is_answer(int rc)
 {
     return rc == ZOK || rc == ZNONODE || rc == ZNOAUTH;
 }
 
-/* Returns a new batch, which the caller leaves once he has made its reads. */
+/* Returns a new batch of reads. The caller must call fetch_batch_leave after it has issued the
+ * reads. */
 struct fetch_batch *fetch_batch_new(done_fn done, void *arg);
-/* Keeps the batch open until fetch_batch_leave has been called once more. */
+/* Adds a user to the batch, which delays its completion until a matching fetch_batch_leave. */
 void fetch_batch_join(struct fetch_batch *b);
-/* Leaves the batch. For the last one to leave, it calls done and frees the batch. NULL is fine. */
+/* Removes a user from the batch. When the last user leaves, calls the batch's callback and frees
+ * the batch. b may be NULL. */
 void fetch_batch_leave(struct fetch_batch *b);
 
-/* Returns a read of the inode, as part of the batch or in the background. One of the next four has to follow. */
+/* Returns a new read of the inode that belongs to the batch, or a background read if batch is NULL.
+ * The caller must then send it with one of the fetch_request_ functions. */
 struct fetch_read *fetch_read_new(struct core *core, struct inode *inode,
                                   struct fetch_batch *batch);
 
-/* Asks for the data. This and the next three leave a watch, unless the read is of the ACL, and the answer frees the
- * read. */
+/* These four functions send a read of the znode's data, Stat, children or ACL. All but the read of
+ * the ACL set a watch. The struct fetch_read is freed when its reply has been handled. */
 void fetch_request_value(struct fetch_read *r);
 void fetch_request_stat(struct fetch_read *r);
 void fetch_request_children(struct fetch_read *r);
 void fetch_request_perms(struct fetch_read *r);
 
-/* Asks for the reads that are due, as part of the batch or in the background. Returns that of the value, or NULL. */
+/* Sends the reads that the plan lists, as part of the batch, or in the background if batch is NULL.
+ * Returns the read of the znode's data, or NULL if the plan has none. */
 struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
                                  const struct refresh_plan *plan, struct fetch_batch *batch);
 
-/* Sends the delayed listings of directories in which the kernel may cache a new name as absent. */
+/* Sends delayed directory listings at once, for directories in which the kernel may hold a negative
+ * entry for a name that now exists. */
 void fetch_relist_now(struct core *core);
 
-/* Asks for what ls -l needs of a node: its Stat if wants_stat, and its ACL unless that is known. */
+/* Requests what `ls -l` needs to know about the inode: its Stat if wants_stat is true, and its ACL
+ * unless the ACL is already known. */
 void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct fetch_batch *batch);
 
-/* ---- fetch.c ----------------------------------------------------------------------------------------------------------- */
+/* ---- fetch.c --------------------------------------------------------------------------------- */
 
-/* Goes on arming a directory whose names are known: with a watch of its tree if it is a large one, then with its children. */
+/* Continues fetch_arm once the directory's listing is known. Sets a recursive watch first if the
+ * directory is large, and then reads the children. */
 void fetch_below(struct core *core, struct inode *dir, struct fetch_batch *arming);
-/* Looks at each child of the directory, unless there are too many. */
+/* Reads the missing attributes of each child of the directory and watches the child, unless the
+ * directory has too many children. */
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming);
-/* Whether the directory, whose names are known, has too many children to watch each. When it gets so many, those that nobody
- * looks at are let go. */
+/* Returns true if the directory's children are not watched individually, because there are too many
+ * or because the directory has user.zk.quiet. When that first becomes true, the inodes of unused
+ * children are freed. The directory's listing must be known. */
 bool fetch_is_partial(struct core *core, struct inode *dir);
 
 #endif

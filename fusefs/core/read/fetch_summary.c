@@ -20,17 +20,17 @@
 
 struct summary_read {
     struct core *core;
-    struct inode *dir;         /* referenced */
-    struct listing *names;     /* counted; NULL until they are known */
-    struct fetch_batch *batch; /* of the reads of its entries */
+    struct inode *dir;     /* holds a reference */
+    struct listing *names; /* the directory's listing, with a reference; NULL until it is known */
+    struct fetch_batch *batch; /* the reads of the directory's entries */
     unsigned subdirs;
 };
 
-/* ---- one entry --------------------------------------------------------------------------------------------------------- */
+/* ---- one entry ------------------------------------------------------------------------------- */
 
 struct entry_read {
     struct summary_read *summary;
-    char *path; /* owned */
+    char *path; /* owned; the path of the entry's znode */
 };
 
 static void end_entry(struct entry_read *r, bool is_dir)
@@ -42,7 +42,8 @@ static void end_entry(struct entry_read *r, bool is_dir)
     fetch_batch_leave(batch);
 }
 
-/* Null data make a directory; empty or unreadable data make a file. */
+/* A znode with null data counts as a directory, and a znode with empty or unreadable data as a
+ * file. */
 static void on_value(void *arg, const struct zkc_result *result)
 {
     end_entry(arg, result->rc == ZOK && !result->value);
@@ -68,7 +69,7 @@ static void on_stat(void *arg, const struct zkc_result *result)
     }
 }
 
-/* ---- all entries ------------------------------------------------------------------------------------------------------- */
+/* ---- all entries ----------------------------------------------------------------------------- */
 
 static void end_summary(void *arg, int rc)
 {
@@ -96,7 +97,8 @@ static void read_entries(struct summary_read *s)
     fetch_batch_leave(s->batch);
 }
 
-/* The names are known and watched, or could not be read. */
+/* Continues the summary after the directory has been listed and watched, or the listing has
+ * failed. */
 static void on_names(void *arg, int rc)
 {
     struct summary_read *s = arg;

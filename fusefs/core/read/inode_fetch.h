@@ -2,7 +2,9 @@
 #ifndef FUSEFS_CORE_READ_INODE_FETCH_H
 #define FUSEFS_CORE_READ_INODE_FETCH_H
 
-/* The reads that an inode waits for; private to read/. An inode has this part only while one of the lists is in use. */
+/* Holds the state of an inode's pending reads: the callers that wait for them, and the inode's
+ * place in lists of reads that are still to be sent. The state is allocated only while one of its
+ * lists is in use. This header is private to read/. */
 #include <stdbool.h>
 
 #include "common/list.h"
@@ -14,21 +16,26 @@ enum fetch_queue { FETCH_PERMS, FETCH_ARM, FETCH_SUMMARY, FETCH_QUEUE_COUNT };
 
 struct inode_fetch {
     struct inode *inode;
-    struct list waiters[FETCH_QUEUE_COUNT]; /* wait queues of fetch.h */
-    struct list to_arm;                     /* in refetch.to_arm or arming, with a reference */
-    struct list unwatched;                  /* in refetch.now or later, until it is watched again */
+    /* Callbacks that wait for fetch_perms, fetch_arm or fetch_summary to finish. */
+    struct list waiters[FETCH_QUEUE_COUNT];
+    /* Links the inode into refetch.to_arm or refetch.arming, which hold a reference to it. */
+    struct list to_arm;
+    /* Links the inode into refetch.now or refetch.later, until its watch is set again. */
+    struct list unwatched;
 };
 
-/* Returns the inode's part. The caller puts one of its lists to use. */
+/* Returns inode->fetch, and allocates it if necessary. The caller must then use one of its
+ * lists. */
 struct inode_fetch *inode_fetch_need(struct inode *inode);
-/* Frees the part if none of its lists is in use. */
+/* Frees inode->fetch if none of its lists is in use. */
 void inode_fetch_trim(struct inode *inode);
-/* Frees the part, if there is one. */
+/* Frees inode->fetch, which may be NULL. */
 void inode_fetch_free(struct inode *inode);
 
-/* Adds a waiter, and returns whether it is the first. done may be NULL. */
+/* Adds a waiter to one of the inode's queues, and returns true if the queue was empty. done may be
+ * NULL. */
 bool inode_fetch_wait(struct inode *inode, enum fetch_queue queue, done_fn done, void *arg);
-/* Calls the queue's waiters. The caller holds a reference. */
+/* Calls all waiters in the queue with rc. The caller must hold a reference to the inode. */
 void inode_fetch_wake(struct inode *inode, enum fetch_queue queue, int rc);
 
 #endif

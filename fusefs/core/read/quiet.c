@@ -21,7 +21,8 @@ void quiet_mark(struct core *core, struct inode *dir)
     dir->dir.is_quiet = true;
     dirty_note(&dir->dirty);
     list_for_each (l, &dir->children) {
-        dirty_note(&list_entry(l, struct inode, sibling)->dirty); /* for their was_opened */
+        /* was_opened of each child must now be saved for a takeover. */
+        dirty_note(&list_entry(l, struct inode, sibling)->dirty);
     }
     if (dir->dir.listing) {
         fetch_is_partial(core, dir);
@@ -29,7 +30,8 @@ void quiet_mark(struct core *core, struct inode *dir)
     tree_watch_end(core, dir);
 }
 
-/* A link is read without an open. */
+/* Returns true if the inode is a regular file in a directory with user.zk.quiet. Symbolic links are
+ * excluded, because programs read them without an open. */
 static bool is_quiet_file(const struct inode *inode)
 {
     return inode_is_in_quiet_dir(inode) && inode->kind == INODE_FILE && !inode->dead &&

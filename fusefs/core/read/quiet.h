@@ -3,34 +3,42 @@
 #define FUSEFS_CORE_READ_QUIET_H
 
 /*
- * Directories with the attribute user.zk.quiet. The mount reads and announces a change of a file there only if the file is open, or
- * was opened since its last MODIFY event. Otherwise it only invalidates the kernel's attributes, and the file has no data watch
- * until its next use reads it. So a watcher that opens a file after each event misses nothing, and other files cost no request.
+ * Implements quiet directories, which are directories with the attribute user.zk.quiet. When a file
+ * in such a directory changes, the mount reads it and raises an inotify event only if the file is
+ * open, or was opened since its last MODIFY event. Otherwise the mount only invalidates the
+ * kernel's attributes, and the file has no data watch until it is next used. So a watcher that
+ * opens a file after each event misses nothing, and the other files cost no requests.
  *
- * A descriptor that waits in flock(2) does not count as open. Otherwise each waiter would read what every earlier holder writes.
+ * A descriptor that is waiting in flock(2) does not count as open. Otherwise each waiter would read
+ * what every earlier holder of the lock writes.
  *
- * A quiet directory is armed as one of too many files (watch_state.h), and has no recursive watch, which would send each change to
- * each mount.
+ * The children of a quiet directory are not watched individually, just as in a directory with too
+ * many files (watch_state.h). A quiet directory has no recursive watch either, since that would
+ * send every change to every mount.
  */
 #include <stdbool.h>
 
 struct core;
 struct inode;
 
-/* Marks the directory, until it is deleted or the mount ends. */
+/* Marks the directory as having user.zk.quiet. The mark lasts until the directory is deleted or the
+ * mount ends. */
 void quiet_mark(struct core *core, struct inode *dir);
 
-/* Whether the mount leaves the changes of this inode unread. */
+/* Returns true if the mount does not read changes of this inode, because it is an unused file in a
+ * directory with user.zk.quiet. */
 bool quiet_skips(const struct inode *inode);
 
-/* Records an open of the file, before it is known whether that succeeds. */
+/* Records an attempt to open the file, before it is known whether the open succeeds. */
 void quiet_note_open(struct inode *inode);
 /* Records that a MODIFY event of the file has been queued. */
 void quiet_note_event(struct inode *inode);
-/* Reads a file that has just got a descriptor, if a change of it may have been skipped. */
+/* Schedules a read of a file that has just been opened, if the mount may have skipped a change of
+ * the file because of user.zk.quiet. */
 void quiet_catch_up(struct core *core, struct inode *inode);
 
-/* Count a descriptor that waits for a lock. The end reads a skipped change, and background_after_urgent waits for that. */
+/* These two functions record that a descriptor starts and stops waiting for a lock. When the wait
+ * ends, any skipped change of the file is read, and background_after_urgent waits for that read. */
 void quiet_begin_lock_wait(struct inode *inode);
 void quiet_end_lock_wait(struct core *core, struct inode *inode);
 

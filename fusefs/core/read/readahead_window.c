@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fills a stream's window, and pins what is read until the kernel asks for it. */
+/* Reads the entries in a thread's read-ahead window, and pins their inodes in the cache so that
+ * they are still there when the kernel requests them. */
 #include "fusefs/core/read/readahead_window.h"
 
 #include <stdio.h>
@@ -17,21 +18,23 @@
 
 enum {
     PINNED_MAX = 2 * READAHEAD_TOTAL_MAX / READAHEAD_ENTRY_BYTES,
-    PINNED_MS_MAX = 30000, /* while another run goes on */
-    DEPTH_MAX = 32,        /* of the window below its position; each level takes one refill */
+    PINNED_MS_MAX = 30000, /* how long an inode stays pinned while read-ahead is still active */
+    /* How many directory levels the window may descend. Each level takes one refill of the
+     * window. */
+    DEPTH_MAX = 32,
 };
 
 enum part { PART_NONE = 0, PART_ATTRIBUTES = 1, PART_VALUE = 2, PART_SUMMARY = 4, PART_ARM = 8 };
 
-/* Of an inode that is pinned, or has a part in flight. */
+/* The read-ahead state of an inode that is pinned or has a read in flight. */
 struct inode_readahead {
-    struct list link; /* in readahead.pinned, with a reference */
+    struct list link; /* in readahead.pinned, which holds a reference to the inode */
     struct inode *inode;
-    struct list waiters; /* wait queue of the part that is in flight */
-    int64_t pinned_ms;   /* monotonic */
-    uint64_t run;        /* id of the last run that has requested a part; 0: none */
-    unsigned requested;  /* the parts that it has requested, as bits */
-    enum part in_flight; /* the attributes, the value or none */
+    struct list waiters; /* callbacks that wait for the read that is in flight */
+    int64_t pinned_ms;   /* monotonic time at which the inode was last pinned */
+    uint64_t run;        /* id of the last read-ahead run that read this inode, or 0 */
+    unsigned requested;  /* bits of enum part that the last run has requested */
+    enum part in_flight; /* PART_ATTRIBUTES, PART_VALUE or PART_NONE */
 };
 
 static struct inode_readahead *need_state(struct inode *inode)
@@ -72,7 +75,7 @@ uint64_t readahead_last_run(const struct inode *inode)
     return inode->readahead ? inode->readahead->run : 0;
 }
 
-/* ---- pinning ----------------------------------------------------------------------------------------------------------- */
+/* ---- pinning --------------------------------------------------------------------------------- */
 
 static struct inode_readahead *oldest_pinned(const struct readahead *r)
 {
@@ -134,16 +137,17 @@ static void pin(struct core *core, struct inode *inode)
     }
 }
 
-/* ---- one read ---------------------------------------------------------------------------------------------------------- */
+/* ---- one read -------------------------------------------------------------------------------- */
 
 struct read {
     struct core *core;
-    struct readahead_stream *stream; /* NULL: for a readdir */
-    struct inode *inode;             /* referenced */
+    struct readahead_stream *stream; /* NULL if the read is for a readdir */
+    struct inode *inode;             /* holds a reference */
     enum part part;
 };
 
-/* The replies may have revealed more of the window: the entries of a directory, or the size of a value. */
+/* Records that a read of the stream has completed. After the last read, fills the window again,
+ * because the replies may have revealed the entries of a directory or the size of a value. */
 static void end_request(struct readahead_stream *s)
 {
     if (--s->in_flight == 0 && s->end[0] && s->run.refills++ < DEPTH_MAX) {
@@ -180,7 +184,8 @@ static void start_read(struct core *core, struct readahead_stream *s, struct ino
         fetch_value_ahead(core, inode, on_read, r);
     } else {
         if (part == PART_ARM && !inode->perms_known) {
-            /* The kernel may get an armed directory without a lookup that would read it. */
+            /* Read the ACL now. Once a directory's children are watched, the kernel may get the
+             * directory without the lookup that would otherwise read its ACL. */
             fetch_perms(core, inode, NULL, NULL);
         }
         (part == PART_SUMMARY ? fetch_summary : fetch_arm)(core, inode, on_read, r);
@@ -203,7 +208,8 @@ bool readahead_wait_for_attributes(struct inode *inode, done_fn done, void *arg)
 
 bool readahead_wait_for_value(struct inode *inode, done_fn done, void *arg)
 {
-    /* A local write may have been sent after the read. */
+    /* Do not use the read-ahead reply during a local write, which may have been sent after the
+     * read. */
     return !inode_local(inode)->closing && !inode_local(inode)->writing &&
            wait_for(inode, PART_VALUE, done, arg);
 }
@@ -217,18 +223,19 @@ bool readahead_fetch_entry(struct core *core, struct inode *inode, done_fn done,
     return wait_for(inode, PART_ATTRIBUTES, done, arg);
 }
 
-/* ---- the window -------------------------------------------------------------------------------------------------------- */
+/* ---- the window ------------------------------------------------------------------------------ */
 
 struct fill {
     struct core *core;
     struct readahead_stream *stream;
-    size_t left;     /* bytes */
-    bool summarizes; /* directories are not armed */
-    bool is_full;    /* the stream's end is set */
-    unsigned depth;  /* below the position */
+    size_t left;     /* number of bytes that remain in the window */
+    bool summarizes; /* read only a summary of each directory, and do not watch its children */
+    bool is_full;    /* the window is full, and stream->end is final */
+    unsigned depth;  /* number of directory levels that the fill has descended */
 };
 
-/* Takes bytes from the window. False: they do not fit. */
+/* Deducts the bytes from the space left in the read-ahead window. Returns false, and deducts
+ * nothing, if they do not fit. */
 static bool take(struct fill *f, size_t bytes)
 {
     bool fits = bytes <= f->left;
@@ -236,10 +243,12 @@ static bool take(struct fill *f, size_t bytes)
     return fits;
 }
 
-/* Requests each part once in a run, whatever the reply. */
+/* Starts reading one part of the inode, such as its attributes or its value. Each part is requested
+ * at most once per read-ahead run, even if the read fails. */
 static void request(struct fill *f, struct inode *inode, enum part part)
 {
-    struct inode_readahead *state = need_state(inode); /* which is in use, or pinned below */
+    /* The state does not leak: either it is already in use, or start_read pins the inode below. */
+    struct inode_readahead *state = need_state(inode);
     if (state->run != f->stream->run.id) {
         state->requested = 0;
     }
@@ -251,7 +260,7 @@ static void request(struct fill *f, struct inode *inode, enum part part)
     }
 }
 
-/* inode may be NULL. */
+/* Returns the cached kind, child count and data size of the inode, which may be NULL. */
 static struct readahead_entry entry_of(const struct inode *inode)
 {
     if (inode && inode->kind != INODE_UNKNOWN) {
@@ -267,7 +276,7 @@ struct readahead_entry readahead_entry(const struct core *core, const struct ino
     return entry_of(inode_find_entry(&core->cache.table, dir, dir->dir.listing, index));
 }
 
-/* The next three return false when the window is full. */
+/* fill_entries, fill_dir and fill_entry return false when the read-ahead window is full. */
 static bool fill_entries(struct fill *f, struct inode *dir, size_t from);
 
 static bool fill_dir(struct fill *f, struct inode *dir, size_t children)
@@ -298,7 +307,8 @@ static bool fill_entry(struct fill *f, struct inode *dir, struct listing *names,
     }
     struct inode *inode = inode_get_entry(t, dir, names, index);
     const struct readahead_entry e = entry_of(inode);
-    /* A thread that does not list directories only passes through a large one. */
+    /* A thread that has not listed any directory is probably only resolving paths, so large
+     * directories are not read ahead for it. */
     bool wants_dir = e.kind == INODE_DIR && s->run.visits_dirs &&
                      (s->has_listed || e.children < FETCH_NAMES_PER_PASS);
     bool wants_value =
@@ -341,7 +351,8 @@ static bool fill_entries(struct fill *f, struct inode *dir, size_t from)
     return has_room;
 }
 
-/* Continues in the directory at the path, after the entry name, or from its start if that is NULL. */
+/* Continues filling the window in the directory at path. Starts after the entry `name`, or at the
+ * first entry if name is NULL. Returns false when the window is full. */
 static bool fill_after(struct fill *f, const char *path, const char *name)
 {
     struct inode *dir = core_find_path(f->core, path[0] ? path : "/");
@@ -366,10 +377,11 @@ void readahead_fill(struct readahead_stream *s)
     char path[READAHEAD_PATH_SIZE];
     memcpy(path, s->at, sizeof(path));
     const struct inode *at = core_find_path(core, path);
-    /* The thread's own request reads the directory at the position. */
+    /* The directory that the thread is accessing is read by the thread's own request, so read-ahead
+     * enters it only after that read. */
     bool enters = at && s->run.descends && watch_is_armed(at->watch);
 
-    s->in_flight++; /* a read may complete at once */
+    s->in_flight++; /* prevents a nested refill if a read completes at once */
     bool has_room = !enters || fill_after(&f, path, NULL);
     for (char *slash = strrchr(path, '/');
          has_room && slash && (size_t)(slash - path) >= s->run.root_len;

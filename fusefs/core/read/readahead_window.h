@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_READ_READAHEAD_WINDOW_H
 #define FUSEFS_CORE_READ_READAHEAD_WINDOW_H
 
-/* What readahead.c, which follows the access pattern, shares with readahead_window.c, which reads. */
+/* The internal interface of read-ahead. readahead.c tracks the order in which each thread accesses
+ * the tree, and readahead_window.c reads the entries that the thread is expected to access next. */
 #include <stdint.h>
 
 #include "fusefs/core/tree/inode.h"
@@ -10,10 +11,10 @@
 struct core;
 struct readahead_stream;
 
-/* A run ends after this time without an access. */
+/* A run of sequential accesses ends after this time without an access. */
 enum { READAHEAD_IDLE_MS = 2000 };
 
-/* What the cache knows of a directory entry. */
+/* What the cache knows about a directory entry. */
 struct readahead_entry {
     enum inode_kind kind;
     size_t children;
@@ -23,10 +24,11 @@ struct readahead_entry {
 struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
                                        size_t index);
 
-/* Requests what is missing in the stream's window. */
+/* Requests whatever the cache lacks within the stream's read-ahead window. */
 void readahead_fill(struct readahead_stream *s);
 
-/* Returns the id of the last run that has requested a part of the inode; 0: none, or it is not pinned any more. */
+/* Returns the id of the last read-ahead run that requested something for the inode. Returns 0 if
+ * there was none, or if the inode is no longer pinned. */
 uint64_t readahead_last_run(const struct inode *inode);
 
 #endif

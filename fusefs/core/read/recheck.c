@@ -15,13 +15,14 @@
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/options/options.h"
 
-/* Inodes that are passed in one step. */
+/* The maximum number of inodes that one round visits, including those that need no check. */
 enum { PASSED_MOST = 10 * RECHECK_MOST };
 
-/* It does not pin the inode. */
+/* A check that is in flight. It holds only the path, so that it does not keep the inode in the
+ * cache. */
 struct look {
     struct core *core;
-    char *path; /* owned */
+    char *path; /* owned; the path of the znode that is being checked */
 };
 
 static void on_look(void *arg, const struct zkc_result *result)
@@ -38,7 +39,8 @@ static void on_look(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Goes on behind the last one, and begins again at the end. */
+/* Requests the Stat of the next znodes to check. Continues after the inode at which the last round
+ * stopped, and wraps around at the end of the list. */
 static void look_at_next(struct core *core)
 {
     struct recheck *r = core->recheck;
@@ -58,7 +60,8 @@ static void look_at_next(struct core *core)
             looks++;
         }
     }
-    /* A round of all would end at the same inode each time, and keep it and its watches for ever. */
+    /* If the round has visited every inode, do not remember the last inode. Each round would stop
+     * there, and the reference would keep that inode and its watches forever. */
     bool was_all = passed == core->cache.table.count;
     struct inode *last = was_all ? NULL : inode_ref(list_entry(l, struct inode, all));
     core_unref(core, r->last);

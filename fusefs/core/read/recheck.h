@@ -3,13 +3,16 @@
 #define FUSEFS_CORE_READ_RECHECK_H
 
 /*
- * Looks at what is cached once more, now and then, though no watch has told of a change. A server forgets the watch of a
- * session that may not read the znode when it changes, and tells nobody of a new ACL: without a look the old value would be
- * shown for ever, also when the znode may be read again.
+ * Periodically checks cached znodes for changes that no watch has reported. If a session may not
+ * read a znode when the znode changes, the server discards the session's watch without an event.
+ * The server also sends no event for a new ACL. Without this check, the mount would show the old
+ * value forever, even after the znode became readable again.
  *
- *      recheck_time= --> exists of the next RECHECK_MOST znodes --> refresh_plan_after_stat --> what differs is read again
+ *      every recheck_time --> exists for the next RECHECK_MOST znodes
+ *                         --> refresh_plan_after_stat --> reread whatever differs
  *
- * So a mount that knows no more of them notices after one such time, and no mount asks for more than that many in it.
+ * So a mount that caches at most RECHECK_MOST znodes notices such a change within one interval, and
+ * no mount checks more than RECHECK_MOST znodes per interval.
  */
 struct core;
 struct inode;
@@ -17,11 +20,12 @@ struct inode;
 enum { RECHECK_MOST = 100 };
 
 struct recheck {
-    /* Referenced; the one that was looked at last; NULL: begin with the first. */
+    /* The inode at which the last round of checks stopped, with a reference. If it is NULL, the
+     * next round starts at the first inode. */
     struct inode *last;
 };
 
-/* Begins the rounds, which go on until the session is closed. */
+/* Starts the periodic checks, which continue until the session is closed. */
 void recheck_start(struct core *core);
 
 #endif

@@ -27,7 +27,7 @@ void refetch_init(struct refetch *r)
     list_init(&r->arming);
 }
 
-/* ---- watches ----------------------------------------------------------------------------------------------------------- */
+/* ---- watches --------------------------------------------------------------------------------- */
 
 static enum refresh_trigger trigger_of(int type)
 {
@@ -45,10 +45,12 @@ static void read_after(struct core *core, struct inode *inode, enum refresh_trig
     const struct refresh_plan plan = refresh_plan_after_watch(inode, trigger, core->now.ms);
     bool reads_now = plan.value || plan.stat || (plan.children && plan.children_delay_ms == 0);
     bool may_become_dir = plan.children && inode->kind == INODE_FILE && inode->nlookup > 0;
-    bool may_be_closed = core->options->posix && inode->kind == INODE_DIR; /* by a chmod */
+    /* A chmod may have removed access to the directory. */
+    bool may_be_closed = core->options->posix && inode->kind == INODE_DIR;
     bool is_urgent = background_is_urgent(inode) || may_become_dir || may_be_closed;
     enum background_priority priority = is_urgent ? BACKGROUND_URGENT : BACKGROUND_CHANGED;
-    /* The root may have no znode, which refresh_plan_after_wait does not expect. */
+    /* The root's reads are never queued, because its znode may be missing, and
+     * refresh_plan_after_wait does not handle that case. */
     if (!reads_now || !inode->parent || background_has_room(core, priority)) {
         fetch_planned(core, inode, &plan, NULL);
     } else {
@@ -77,7 +79,9 @@ bool refetch_is_busy(const struct inode *inode)
     return inode->idle_events == REFETCH_BUSY_EVENTS;
 }
 
-/* No inotify watch can be on a directory that was neither armed nor opened, and the kernel caches nothing of its listing. */
+/* Returns true if the inode is a directory that is not open, whose children are not watched, and
+ * whose listing is unused. Such a directory cannot have an inotify watch, and the kernel caches
+ * nothing of its listing. */
 static bool is_unused_dir(const struct inode *inode)
 {
     return inode->kind == INODE_DIR && inode->watch.below == WATCH_UNARMED && inode->refs == 0 &&
@@ -95,7 +99,8 @@ void refetch_on_watch(struct core *core, int type, const char *path)
     count_event(core, type == ZOO_CHANGED_EVENT ? inode->parent : NULL);
     if (type == ZOO_CHANGED_EVENT && quiet_skips(inode)) {
         watch_state_step(&inode->watch, WATCH_DATA_FIRED);
-        cache_drop_value(&core->cache, inode); /* an outage would serve it */
+        /* Drop the outdated value, which the mount would otherwise serve during an outage. */
+        cache_drop_value(&core->cache, inode);
         core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     } else if (type == ZOO_CHILD_EVENT && refetch_is_busy(inode) && is_unused_dir(inode)) {
         watch_state_step(&inode->watch, WATCH_CHILDREN_FIRED);
@@ -121,7 +126,9 @@ void refetch_on_child(struct core *core, int type, const char *dir, const char *
     }
     bool is_shown = !inode->dir.listing ||
                     listing_delta_add(&inode->dir.delta, name, type == ZOO_CREATED_EVENT);
-    /* Otherwise the names are being read, or a child event follows. */
+    /* Refresh the listing here only if the recursive watch is the only watch that covers it.
+     * Otherwise the listing is already being read, or the directory's child watch will fire
+     * next. */
     if (is_shown && watch_has_children(inode->watch) &&
         inode->dir.child_watch.state != CHILD_WATCH_SET) {
         read_after(core, inode, REFRESH_CHILDREN_CHANGED);
@@ -154,7 +161,7 @@ bool refetch_on_refused(struct core *core, const char *path)
     return inode && background_is_urgent(inode) && !cache_is_watched(inode);
 }
 
-/* ---- after changes of our own ------------------------------------------------------------------------------------------ */
+/* ---- after changes by this mount ------------------------------------------------------------- */
 
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed)
 {
@@ -167,7 +174,8 @@ void refetch_note_own(struct core *core, struct inode *inode, struct inode *chan
 
 void refetch_note_unread(struct core *core, struct inode *inode)
 {
-    /* A file that was just renamed has no Stat to compare the next one with. */
+    /* A file that was just renamed has no cached Stat with which to compare the reply, so assume
+     * that its data has changed. */
     if (inode->kind == INODE_FILE && !inode->stat_known) {
         inode->unreported.data = true;
         dirty_note(&inode->dirty);
@@ -216,7 +224,7 @@ void refetch_own(struct core *core)
     }
 }
 
-/* ---- after a time without a server ------------------------------------------------------------------------------------- */
+/* ---- after an outage ------------------------------------------------------------------------- */
 
 void refetch_note_unarmed(struct core *core, struct inode *dir)
 {
@@ -230,7 +238,8 @@ bool refetch_is_to_arm(const struct inode *dir)
     return dir->fetch && !list_is_empty(&dir->fetch->to_arm);
 }
 
-/* What one directory counts in the window while it is being armed. */
+/* While fetch_arm reads a directory's children, it counts as this many requests against the limit
+ * on background requests. */
 enum { ARMING_REQUESTS = 64 };
 
 static void on_armed(void *arg, int rc)

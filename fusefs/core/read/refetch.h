@@ -3,17 +3,20 @@
 #define FUSEFS_CORE_READ_REFETCH_H
 
 /*
- * What is read again because something has changed elsewhere, or may have: a watch fired, a name appeared, a session ended and
- * its watches with it. These reads have no deadline, and nobody waits for them. They share a window (background.h).
+ * Rereads znodes that have changed, or may have changed: a watch has fired, a new name has
+ * appeared, or a session has ended and lost its watches. These reads have no deadline, and no
+ * program waits for them. Their number is limited by background.h.
  *
- * A change of our own uses up the watch that was on the node, and its answer says all that the watch could tell. So the node is
- * read once more only to be watched, and not while it is about to be changed again:
+ * A write by this mount triggers the znode's watch too, but the write's reply already says what has
+ * changed. So the znode is reread only to set the watch again, and not while another write is about
+ * to follow:
  *
- *      setData under way:  the watch fires, nothing is read (inode_local(inode)->writing)
- *      answered:           refetch_note_own; the node is read at the end of the step
- *      again and again:    it is read when a pause is over, or by whoever looks at it before
+ *      setData in flight:  the watch fires, but nothing is read (inode_local(inode)->writing)
+ *      reply received:     refetch_note_own; the znode is read at the end of the step
+ *      rapid writes:       the znode is read after a pause, or earlier if a program needs it
  *
- * That read is a getData even of what we have just written: exists would leave a watch for ever if the node is gone by then.
+ * The reread is a getData, even for data that the mount has just written. If the znode were gone by
+ * then, an exists would leave a watch on the server forever.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,64 +26,84 @@
 struct core;
 struct inode;
 
-/* After so many watch events since its last use, a znode is followed only while a program needs it. */
+/* After this many watch events since a program last used a znode, the mount keeps watching the
+ * znode only while a program needs it. */
 enum { REFETCH_BUSY_EVENTS = 16 };
 
 struct refetch {
-    /* struct inode, to be watched again at the end of a step in which there is a server. */
+    /* The inodes whose watches are set again at the end of the next step in which the mount is
+     * connected. */
     struct list now;
-    struct list later; /* struct inode, to be watched again after a pause */
-    struct list relists; /* struct fetch_read, of listings that are delayed */
-    bool is_timed;     /* a timer runs for that pause */
-    /* struct inode, referenced: directories to be armed at the next connection. */
+    struct list later;   /* inodes whose watches are set again after a pause */
+    struct list relists; /* delayed directory listings (struct fetch_read) */
+    bool is_timed;       /* a timer is running for the inodes in `later` */
+    /* Directories for which fetch_arm has failed. It is retried on the next connection, or after a
+     * backoff delay. The list holds a reference to each directory. */
     struct list to_arm;
-    struct list arming; /* the same, waiting for the window */
+    /* Directories from to_arm whose retry is waiting for the limit on background requests. */
+    struct list arming;
     bool has_arming_job;
-    bool has_arming_timer; /* after a server has refused a read of one */
-    int arming_pause_ms;   /* of the last such timer; 0: a directory has been armed since */
-    unsigned name_reads; /* in flight, of changed listings and of new names; see renames.h */
-    bool has_busy;       /* a busy znode has had an event since the last eviction */
+    bool has_arming_timer; /* a timer is running to retry fetch_arm after a refused read */
+    /* The last delay before retrying fetch_arm, or 0 if a retry has succeeded since. */
+    int arming_pause_ms;
+    /* Counts the reads in flight of changed listings and of new names; see renames.h. */
+    unsigned name_reads;
+    /* Since the last cache eviction, an event has arrived for a znode for which refetch_is_busy is
+     * true. */
+    bool has_busy;
 };
 
 void refetch_init(struct refetch *r);
 
-/* Reads what a watch that has fired makes due. type: ZOO_CHANGED_EVENT ... */
+/* Handles a watch event, and starts or queues the reads that it makes necessary. type is a
+ * ZooKeeper event type such as ZOO_CHANGED_EVENT. */
 void refetch_on_watch(struct core *core, int type, const char *path);
-/* Takes in what the watch of a tree tells of a name in dir. */
+/* Handles an event of a recursive watch about the child `name` of the directory dir. */
 void refetch_on_child(struct core *core, int type, const char *dir, const char *name);
-/* Records that a program has looked the inode up, or opened it. */
+/* Records that a program has looked up or opened the inode. */
 void refetch_note_used(struct inode *inode);
-/* Whether the inode has had REFETCH_BUSY_EVENTS since then. */
+/* Returns true if the inode has had REFETCH_BUSY_EVENTS watch events since a program last used
+ * it. */
 bool refetch_is_busy(const struct inode *inode);
-/* Reads a name that has appeared in a directory, to find out what it is. */
+/* Reads the Stat of a znode that has newly appeared in a listing, to find out what kind of file it
+ * is. */
 void refetch_listed(struct core *core, struct inode *inode);
-/* Reads a name in dir that this mount has taken out of the listing, and another znode has got meanwhile. The directory's watch
- * may have told of both changes before the mount knew of its own. */
+/* Reads a name in dir that this mount has removed from the listing, but that a new znode has taken
+ * since. This is needed because the directory's watch may have reported both changes before the
+ * mount received the reply to its own change. */
 void refetch_successor(struct core *core, struct inode *dir, const char *name);
 
-/* Arms the directories that could not be armed without a server. */
+/* Retries fetch_arm for the directories for which it has failed, for example during an outage. */
 void refetch_on_connected(struct core *core);
-/* Does the same after a pause, since a server has refused a read of one. */
+/* Schedules a retry of the failed fetch_arm calls after a backoff delay. This is for reads that a
+ * server has refused. */
 void refetch_arm_later(struct core *core);
-/* Takes in that a background read was refused, and will be sent again. Returns whether locks have to wait for it. */
+/* Records that the server has refused a background read, which will be retried. Returns true if
+ * locks must not be granted until that read has completed. */
 bool refetch_on_refused(struct core *core, const char *path);
-/* Begins to read all that is needed again, in a session that has no watches yet. The differences are raised as events. */
+/* Starts rereading all inodes that are still needed, because a new session has no watches yet. Any
+ * differences raise inotify events. */
 void refetch_everything(struct core *core);
 
-/* Notes that the inode has to be watched again, because this mount has changed it or has made it. changed is the inode itself,
- * or its directory. */
+/* Schedules a read that sets the inode's watch again, after this mount has changed or created its
+ * znode. `changed` is the inode itself or its directory, and is used to detect rapid changes. */
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed);
-/* Notes that a read of the inode got no answer. It is made again when there is a server, if the inode is needed then: who
- * watches it is not to miss a change because nobody asks again. */
+/* Records that a read of the inode has failed without a result. The read is repeated when the mount
+ * is connected, if the inode is still needed then. Otherwise an inotify watcher could miss a
+ * change. */
 void refetch_note_unread(struct core *core, struct inode *inode);
-/* Notes that the directory could not be armed. Whoever has looked it up may be about to watch it. */
+/* Records that reading and watching the directory's children (fetch_arm) has failed, so that it is
+ * retried. The program that looked up the directory may be about to set an inotify watch on it. */
 void refetch_note_unarmed(struct core *core, struct inode *dir);
-/* Whether the directory waits for that. */
+/* Returns true if the directory is waiting for a retry of fetch_arm. */
 bool refetch_is_to_arm(const struct inode *dir);
 
-/* Reads what the first two have noted, but for what waits for a pause. For the end of each step. */
+/* Sends the reads that refetch_note_own and refetch_note_unread have scheduled, except those that
+ * are delayed because of rapid changes. Call this at the end of each step. */
 void refetch_own(struct core *core);
-/* Reads what waits for a pause, too. What others have changed there is known before the caller's next answer. */
+/* Sends all scheduled reads at once, including those that are delayed because of rapid changes.
+ * Replies arrive in order, so remote changes to those znodes are known before the reply to the
+ * caller's next request. */
 void refetch_own_now(struct core *core);
 
 #endif

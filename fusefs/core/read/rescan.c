@@ -14,16 +14,17 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/watch_gap.h"
 
-/* Names that are asked about at a time, and the pause behind them: a thousand mounts may have come back together. */
+/* The rescan requests AT_ONCE Stats at a time, and then pauses for PAUSE_MS, because a thousand
+ * mounts may have reconnected at the same moment. */
 enum { AT_ONCE = 100, PAUSE_MS = 50 };
 
-/* Goes through one directory. */
+/* The state of the rescan of one directory. */
 struct search {
     struct core *core;
-    struct inode *dir;     /* referenced */
-    struct watch_gap *gap; /* owned; one of the directory's */
-    size_t next;           /* of its names */
-    size_t asked;          /* and not answered */
+    struct inode *dir;     /* holds a reference */
+    struct watch_gap *gap; /* owned; the range of missed zxids, which is also in dir->dir.gaps */
+    size_t next;           /* index in gap->names of the next file to check */
+    size_t asked;          /* number of requests in flight */
 };
 
 struct question {

@@ -25,32 +25,37 @@
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
-/* Files in one request. Where the line has no room for that, it is tried again a few times: their names may be too long. */
+/* One request removes the watches of up to AT_ONCE files. If the connection has no room for the
+ * request, it is retried every PAUSE_MS, but at most TRIES times, because the names may be too long
+ * ever to fit. */
 enum { AT_ONCE = 64, PAUSE_MS = 100, TRIES = 20 };
-/* Between two requests after a lost connection. */
+/* The pause between two requests that remove watches after a reconnect. */
 enum { PAUSE_AGAIN_MS = 5000 };
-/* Children that are asked about where each is not known: among so many, directories are not alone. */
+/* The number of children that are sampled to detect subdirectories, in a directory that is too
+ * large to read every child. If such a directory has subdirectories, it probably has many. */
 enum { ASKED_MAX = 20 };
 
-/* A directory that gets one watch, and whose files' own watches are removed then. */
+/* The state of the job that gives a directory a recursive watch, and then removes the individual
+ * watches of its files. */
 struct thinning {
     struct core *core;
-    struct inode *dir;          /* referenced */
-    struct listing *names;      /* counted; of the files; NULL: not known yet */
-    size_t done, sent;          /* of these */
-    int pause_ms;               /* after the server last refused the watch as throttled */
-    int tries;                  /* in vain */
-    unsigned round;             /* core->tree_watch_round: the connection that this is about */
-    bool is_watched;            /* the server has said that it watches the tree */
-    bool is_again;              /* it had such a watch on an earlier connection */
-    struct fetch_batch *arming; /* waits for the watch; NULL: does not */
-    int asked;                  /* about children, and not answered */
+    struct inode *dir;     /* holds a reference */
+    struct listing *names; /* the names of the files, with a reference; NULL until known */
+    size_t done, sent;     /* how many of `names` are finished, and how many were sent */
+    int pause_ms;          /* the last backoff delay after the server throttled the request */
+    int tries;             /* number of consecutive failed attempts */
+    unsigned round;  /* the value of core->tree_watch_round, which identifies the connection */
+    bool is_watched; /* the server has confirmed the recursive watch */
+    bool is_again;   /* the job restores the watch after a reconnect */
+    struct fetch_batch *arming; /* the batch of fetch_arm that waits for the watch, or NULL */
+    int asked;                  /* number of requests in flight that sample the children */
     bool has_directories;
 };
 
 static void go_on(struct thinning *t);
 
-/* There is the watch, or can be none. */
+/* Lets a waiting fetch_arm go on to read the directory's children. This is called once the
+ * recursive watch is set, or cannot be set. */
 static void go_on_arming(struct thinning *t)
 {
     struct fetch_batch *arming = t->arming;
@@ -74,7 +79,8 @@ static void on_pause(void *arg, bool is_due)
     (is_due ? go_on : end_thinning)(arg);
 }
 
-/* Records that these children have lost their own watches. One may have become a directory meanwhile. */
+/* Records that the children in the last request have lost their individual watches. A child that
+ * has become a directory in the meantime gets its child watch back. */
 static void note_thinned(struct thinning *t)
 {
     for (size_t i = t->done; i < t->sent; i++) {
@@ -112,7 +118,8 @@ static void on_thinned(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Returns the names of the children that the mount knows, except directories; NULL without memory. */
+/* Returns the names of the directory's cached children that are not directories, or NULL if memory
+ * runs out. */
 static struct listing *list_known(const struct inode *dir)
 {
     size_t count = 0;
@@ -139,12 +146,13 @@ static void on_watched(void *arg, const struct zkc_result *result)
         t->is_watched = inode_need_tree_watch(t->dir)->is_requested = true;
         t->names = t->arming ? list_known(t->dir) : NULL;
         rescan_start(t->core, t->dir);
-        if (t->dir->dir.is_quiet) { /* it was marked meanwhile */
+        if (t->dir->dir.is_quiet) { /* user.zk.quiet was set while the request was in flight */
             tree_watch_end(t->core, t->dir);
         }
     } else if (result->rc == ZUNIMPLEMENTED || result->rc == ZBADARGUMENTS ||
                result->rc == ZTHROTTLEDOP) {
-        /* A read of the directory's data that followed the request has left no watch. */
+        /* Read the directory's Stat again. Any read of the directory that was sent after the failed
+         * request relied on the recursive watch, and has set no watch of its own. */
         static const struct refresh_plan plan = { .stat = true };
         fetch_planned(t->core, t->dir, &plan, NULL);
     }
@@ -152,8 +160,8 @@ static void on_watched(void *arg, const struct zkc_result *result)
     on_thinned(t, result);
 }
 
-/* Finds the files that may have a watch of their own: those that were known before the tree's was there. False: none is left,
- * or there is no memory. */
+/* Sets t->names to the files that may have individual watches, because they were cached before the
+ * recursive watch was set. Returns false if no file is left to process, or if memory runs out. */
 static bool find_names(struct thinning *t)
 {
     struct inode *dir = t->dir;
@@ -190,16 +198,17 @@ static void go_on(struct thinning *t)
 {
     if (!is_over(t) && !t->is_watched && !MUTANT(TREE)) {
         zk_request_watch_tree(t->core, t->dir->path, on_watched, t);
-        child_watch_renew(t->core, t->dir); /* before 3.9, addWatch replaces it */
+        /* Renew the child watch, because on servers before 3.9 addWatch replaces it. */
+        child_watch_renew(t->core, t->dir);
     } else if (!is_over(t) && find_names(t)) {
-        go_on_arming(t); /* a program does not wait for the window */
+        go_on_arming(t); /* a waiting program must not be delayed by the background queue */
         background_submit(t->core, BACKGROUND_IDLE, AT_ONCE, thin_some, t);
     } else {
         end_thinning(t);
     }
 }
 
-/* ---- directories of too many to know each ------------------------------------------------------------------------------ */
+/* ---- directories that are too large to read every child -------------------------------------- */
 
 static void on_child(void *arg, const struct zkc_result *result)
 {
@@ -210,7 +219,8 @@ static void on_child(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Goes on if there seem to be no directories in it. It has at least one name. */
+/* Reads the Stat of a sample of the children, and sets the recursive watch only if none of them has
+ * children of its own. The directory must have at least one child. */
 static void request_children_first(struct thinning *t)
 {
     const struct listing *names = t->dir->dir.listing;
@@ -222,7 +232,7 @@ static void request_children_first(struct thinning *t)
     }
 }
 
-/* ---- all that are large ------------------------------------------------------------------------------------------------ */
+/* ---- the list of large directories ----------------------------------------------------------- */
 
 void tree_watches_init(struct tree_watches *all)
 {
@@ -233,7 +243,8 @@ void tree_watches_init(struct tree_watches *all)
 bool tree_watch_note_large(struct core *core, struct inode *dir)
 {
     int least = core->options->tree_watch;
-    /* One that has had too many goes on without knowing each, however few are left. */
+    /* A directory that once had too many children to watch individually still counts as large, even
+     * if few children are left. */
     bool is_large = least > 0 && dir->dir.listing &&
                     (dir->dir.listing->count >= (size_t)least || watch_has_too_many(dir->watch));
     if (is_large && list_is_empty(&inode_need_tree_watch(dir)->link)) {
@@ -242,7 +253,8 @@ bool tree_watch_note_large(struct core *core, struct inode *dir)
     return is_large;
 }
 
-/* False also if that has been seen to on this connection. */
+/* Returns true if the directory should get a recursive watch, and no attempt to set one has been
+ * made on the current connection. */
 static bool wants_watch(struct core *core, struct inode *dir)
 {
     return tree_watch_note_large(core, dir) && !dir->dead && inode_is_znode(dir) &&
@@ -250,7 +262,8 @@ static bool wants_watch(struct core *core, struct inode *dir)
            dir->dir.tree_watch->round != core->tree_watch_round && !core->session.is_cached;
 }
 
-/* NULL: the directory wants no such watch. */
+/* Returns a new job that sets a recursive watch on the directory, or NULL if the directory should
+ * not get one. */
 static struct thinning *thinning_new(struct core *core, struct inode *dir)
 {
     if (!wants_watch(core, dir)) {
@@ -263,7 +276,7 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
     return t;
 }
 
-/* Only asks: nothing is freed before an answer has come. */
+/* Starts the job. This only sends requests, so nothing is freed before the first reply arrives. */
 static void start(struct thinning *t, bool has_too_many)
 {
     (has_too_many && t->dir->dir.listing->count > 0 ? request_children_first : go_on)(t);
@@ -291,10 +304,12 @@ void tree_watch_later(struct core *core, struct inode *dir)
 
 struct unwatched {
     struct core *core;
-    struct inode *dir; /* referenced */
+    struct inode *dir; /* holds a reference */
 };
 
-/* Reads that were in flight relied on the tree's watch and have set none of their own. They are answered before this. */
+/* Rereads the directory's watched children after the recursive watch has been removed, so that they
+ * get individual watches. This includes children whose reads were in flight: those reads relied on
+ * the recursive watch, and their replies arrive before this callback runs. */
 static void on_unwatched(void *arg, const struct zkc_result *result)
 {
     struct unwatched *u = arg;
@@ -317,12 +332,13 @@ static void unwatch(struct core *core, struct inode *dir, zkc_done_fn done)
 {
     struct unwatched *u = xmalloc(sizeof(*u));
     *u = (struct unwatched){ core, inode_ref(dir) };
-    /* A watch that is left goes with the connection. */
+    /* A failure is not retried, because a leftover recursive watch ends with the connection. */
     zk_request_unwatch_tree(core, dir->path, done, u);
     inode_need_tree_watch(dir)->is_requested = false;
 }
 
-/* The directory stays armed, so nothing else renews its own watches. */
+/* Rereads the directory and its children after tree_watch_end has removed the recursive watch. The
+ * directory still counts as watched, so no other code would renew its own watches. */
 static void on_ended(void *arg, const struct zkc_result *result)
 {
     struct unwatched *u = arg;
@@ -332,7 +348,8 @@ static void on_ended(void *arg, const struct zkc_result *result)
         refetch_on_watch(u->core, ZOO_CHILD_EVENT, u->dir->path);
     }
     list_for_each (l, &u->dir->children) {
-        /* It may have a watch of its own as well, which a skipped read would leave unaccounted. */
+        /* Treat the child as opened, so that user.zk.quiet does not skip its reread. The child may
+         * also have an individual watch, of which the mount would otherwise lose track. */
         quiet_note_open(list_entry(l, struct inode, sibling));
     }
     on_unwatched(u, result);

@@ -44,7 +44,7 @@ void unwatch_new_session(struct core *core)
 
 struct removal {
     struct core *core;
-    struct dropped_watch *dropped; /* owned */
+    struct dropped_watch *dropped; /* owned; the watches that are being removed */
 };
 
 static void on_removed(void *arg, const struct zkc_result *result)
@@ -69,15 +69,16 @@ static void on_removed(void *arg, const struct zkc_result *result)
     dropped_watch_free(d);
 }
 
-/* Removes the watches, unless the path has an inode again, or is a place in a lock's queue, which the lock watches. */
+/* Removes the watches of a dropped inode from the server. The watches stay if the path has an inode
+ * again, or if it is an entry in a lock's queue, which the lock code watches. */
 static void remove_unneeded(struct core *core, struct dropped_watch *take)
 {
     struct inode *inode = core_find_path(core, take->path);
     struct lock_entry entry;
     if (inode || lock_name_parse(name_base(take->path), &entry)) {
         if (inode && take->tree) {
-            inode_need_tree_watch(inode)->is_requested =
-                true; /* it has come back, and so the watch is its */
+            /* The path's new inode inherits the recursive watch. */
+            inode_need_tree_watch(inode)->is_requested = true;
         }
         if (inode && take->children && !watch_has_children(inode->watch)) {
             watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);

@@ -5,13 +5,14 @@
 /* A queue of callbacks that wait for the same result. */
 struct list;
 
-/* Takes an outcome: ZOK, or the rc of what failed. */
+/* A callback that receives ZOK, or the ZooKeeper result code of the failed request. */
 typedef void (*done_fn)(void *arg, int rc);
 
 /* Adds a waiter to the list. done may be NULL. */
 void wait_queue_add(struct list *waiters, done_fn done, void *arg);
 
-/* Calls all present waiters with the result. They may join the queue again, or free it. */
+/* Empties the queue, and calls each waiter with rc. A callback may add a waiter to the queue again,
+ * or free the queue. */
 void wait_queue_wake(struct list *waiters, int rc);
 
 #endif

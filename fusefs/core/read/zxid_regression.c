@@ -11,10 +11,12 @@ bool zxid_regression_is_checked(const struct core *core, const struct inode *ino
     return inode->checked_session == core->cache.table.watches.session;
 }
 
-/* A tree that was built anew may use a number again, but not at the same time. */
+/* A rebuilt tree may reuse a zxid, but with a different timestamp, so the times are compared
+ * too. */
 void zxid_regression_check(struct core *core, struct inode *inode, const struct Stat *now)
 {
-    /* Without a connection the Stat is from the disk cache, which may be older. */
+    /* While the mount is disconnected, the Stat comes from the disk cache, and may simply be
+     * outdated. */
     if (!core->session.is_connected || zxid_regression_is_checked(core, inode)) {
         return;
     }
@@ -40,12 +42,13 @@ void zxid_regression_check(struct core *core, struct inode *inode, const struct 
     before.pzxid -= known.pzxid != now->pzxid;
     before.aversion -= known.aversion != now->aversion;
     if (inode->kind == INODE_FILE && !has_same_data) {
-        /* The value too, whose number may be that of the new one. */
+        /* Drop the cached value too, because its mzxid may equal the mzxid of the new value. */
         cache_forget(&core->cache, inode);
         inode->stat_known = true;
     }
     if (known.pzxid != now->pzxid) {
-        inode->dir.deletions.cversion = now->cversion + 1; /* which no delta matches */
+        /* No incremental update can match this cversion, so the directory is listed again. */
+        inode->dir.deletions.cversion = now->cversion + 1;
     }
     inode_set_stat(&core->cache.table, inode, &before);
     if (is_same_znode && !has_same_data) {
