@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_REPLY_PRECHECK_H
 #define FUSEFS_CORE_REPLY_PRECHECK_H
 
-/* Checks with which an operation on a znode or a control file begins. */
+/* Checks whether the state of the mount and its connection allows an operation. Operations on
+ * znodes and on control files begin with these checks. */
 #include <fcntl.h>
 #include <stdbool.h>
 
@@ -11,17 +12,22 @@
 struct core;
 struct inode;
 
-/* Returns why nothing can be done now: EHOSTDOWN with offline=error and no server; else 0. */
+/* Returns EHOSTDOWN if the mount has the option offline=error and has lost contact with the
+ * servers. Otherwise returns 0. */
 int precheck_read(const struct core *core);
 
-/* Returns the same for stat and listxattr, except on the root and control files: `ls -l .zk/session` always works. */
+/* Returns 0 if stat or listxattr may proceed, or else the errno of precheck_read. The root and the
+ * control files are always allowed, so that `ls -l .zk/session` always works. */
 int precheck_attributes(const struct core *core, const struct inode *inode);
 
-/* Returns the same for a change, which is EROFS on a read-only mount. */
+/* Returns EROFS if the mount is read-only or is being served from the disk cache. Otherwise returns
+ * the result of precheck_read. */
 int precheck_write(const struct core *core);
 
-/* Returns the same for an open for write, which is EHOSTDOWN without a server, since the write could only fail at a
- * close that shells do not look at. */
+/* Returns 0 if a file may be opened for writing, or else an errno. In addition to the checks of
+ * precheck_write, it returns EHOSTDOWN if the mount is offline, and EROFS if the session is
+ * read-only. Without these checks the write would fail only at close, whose result shells
+ * ignore. */
 int precheck_open_write(const struct core *core);
 
 static inline bool open_is_for_writing(const struct fuse_file_info *fi)

@@ -3,8 +3,9 @@
 #define FUSEFS_CORE_REPLY_REPLY_H
 
 /*
- * Replies that hand the kernel an inode, an open file or its bytes. The request has to be open. A reference that the kernel does
- * not take is released. step/request.h has the plain replies.
+ * Sends the FUSE replies that give the kernel an inode, an open file or a file's data. The request
+ * must still be waiting for its reply. If the kernel does not accept a reply, the references that
+ * the reply carried are released. The simpler replies are in step/request.h.
  */
 #include <stddef.h>
 #include <sys/stat.h>
@@ -17,31 +18,38 @@ struct handle;
 struct inode;
 struct request;
 
-/* Answers a LOOKUP with an entry, of attr_fill_entry or one that says that there is no such name. */
+/* Replies to a LOOKUP. The entry either comes from attr_fill_entry, or is a negative entry, which
+ * says that the name does not exist. */
 void reply_with_entry(struct request *r, const struct fuse_entry_param *e);
 
-/* Answers with the entry of what has been made; and with its open file, unless opened is NULL. */
+/* Replies with the entry of a newly created file or directory. If `opened` is not NULL, the reply
+ * also contains the open file. */
 void reply_with_created(struct request *r, const struct fuse_entry_param *e,
                         const struct fuse_file_info *opened);
 
-/* Answers with the open file h. NULL: nothing is left to be opened, which makes the kernel look the name up again. */
+/* Replies to an open with the handle h. If h is NULL because the file is gone, replies with ESTALE,
+ * which makes the kernel look up the name again. */
 void reply_with_handle(struct request *r, struct handle *h, const struct fuse_file_info *fi);
 
 enum attr_use {
-    ATTR_FOR_STAT,    /* a GETATTR without a descriptor */
-    ATTR_FOR_FILE,    /* one with a descriptor, for lseek or a cached read */
-    ATTR_FOR_SETATTR, /* the kernel applies them in any case, and shows them to nobody */
+    ATTR_FOR_STAT, /* a GETATTR without a file descriptor */
+    ATTR_FOR_FILE, /* a GETATTR with a file descriptor, for lseek or a cached read */
+    /* A SETATTR. The kernel always applies these attributes, and returns them to no program. */
+    ATTR_FOR_SETATTR,
 };
 
-/* Answers with the inode's attributes, which the kernel may keep for so many seconds. inode may be NULL. */
+/* Replies with the inode's attributes, which the kernel may cache for `timeout` seconds. inode may
+ * be NULL. */
 void reply_with_attr(struct request *r, struct inode *inode, enum attr_use use, struct stat *attr,
                      double timeout);
 
-/* Answers with what h has at this offset. */
+/* Replies to a READ with up to len bytes of the file as h sees it, starting at the offset. */
 void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offset);
 
-/* Takes in how an entry has reached the kernel. err: it has not taken the reference. Else the entry is compared with the inode
- * once more, because a change that came before the kernel had it found nothing there to be dropped. */
+/* Handles the result of sending a directory entry to the kernel. If err is set, the kernel did not
+ * take the lookup reference, so the reference is released. Otherwise the entry's attributes are
+ * compared with the inode again, because an invalidation that arrived before the entry had no
+ * effect in the kernel. */
 void reply_entry_sent(struct core *core, const struct fuse_entry_param *e, int err);
 
 #endif
