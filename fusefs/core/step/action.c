@@ -93,7 +93,7 @@ void action_log_failure(struct core *core, enum log_level level, const char *mod
 static void on_queried(struct core *core, const struct action *m, int err)
 {
     (void)core;
-    (void)err; /* what cannot be seen has an answer, too */
+    (void)err; /* a query has a result even if /proc cannot be read */
     m->query.done(m->arg, &m->query);
 }
 

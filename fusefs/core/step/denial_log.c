@@ -33,7 +33,8 @@ static const char *name_perm(int perm)
     return perm == ZOO_PERM_DELETE ? "delete" : "admin";
 }
 
-/* Prints user names, but no password. The credentials of an unknown scheme may all be secret. */
+/* Prints the identities with which the mount logs in, without passwords. For a scheme other than
+ * digest it prints only the scheme's name, because the whole credential may be secret. */
 static void print_logins(const struct core *core, struct buf *out)
 {
     const struct auth_list *auths = &core->options->security.auths;
@@ -42,7 +43,7 @@ static void print_logins(const struct core *core, struct buf *out)
     for (size_t i = 0; i < auths->count; i++) {
         const struct auth *auth = &auths->entry[i];
         if (strcmp(auth->scheme, "sasl") == 0) {
-            continue; /* core.identity has it */
+            continue; /* the SASL login is printed below, from core->identity */
         }
         buf_printf(out, "%s%s", separator, auth->scheme);
         const char *colon = strchr(auth->credentials, ':');
@@ -119,7 +120,8 @@ void denial_log_note(struct core *core, const char *path, int perm)
     flush(core);
 }
 
-/* A create and a delete are decided by the parent's ACL. */
+/* Logs the permission that a denied operation lacked. For a create or a delete, the server checks
+ * the ACL of the parent. */
 static void note_step(struct core *core, enum zkc_step_type type, const char *path)
 {
     if (type == ZKC_STEP_CHECK || type == ZKC_STEP_SET) {
@@ -141,7 +143,8 @@ static void note_once(struct core *core, enum denial_notice notice, const char *
     }
 }
 
-/* Mistakes that the start cannot find if no server answers then. */
+/* Logs a wrong acl= option or a missing chroot. The daemon cannot detect these mistakes at startup
+ * if no server is reachable then. */
 static void note_wrong_options(struct core *core, const struct zk_request *request, int rc)
 {
     if (rc == ZINVALIDACL && request->kind == ZK_REQUEST_CREATE && core->options->acl) {

@@ -3,10 +3,12 @@
 #define FUSEFS_CORE_STEP_DENIAL_LOG_H
 
 /*
- * Logs that an ACL denies the mount, once for each znode and permission. The caller's errno often hides that cause: a server
- * accepts any digest password, and an unreadable directory is shown as a file.
+ * Logs that an ACL has denied the mount access, once for each znode and permission. The errno that
+ * a program gets often hides this cause, because a server accepts any digest password, and because
+ * an unreadable directory is shown as a file.
  *
- * A shared tree can have any number of unreadable znodes, so the lines are limited for each directory and for each hour.
+ * A shared tree can have any number of unreadable znodes, so the number of messages is limited per
+ * directory and per hour.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -21,12 +23,14 @@ enum { DENIALS_MAX = 500, DENIALS_READS_PER_DIR = 10 };
 
 struct denial {
     uint64_t znode; /* hash of the path */
-    uint64_t dir;   /* hash of its parent's path */
+    uint64_t dir;   /* hash of the path of the znode's parent */
     int perm;       /* a ZOO_PERM_ bit */
 };
 
 enum denial_log_state {
-    DENIAL_LOG_HOLDING, /* a starting daemon writes to its caller's terminal, and drops such lines */
+    /* Messages are held back while the daemon starts. At that time it logs to the terminal from
+     * which it was started, and would drop these messages. */
+    DENIAL_LOG_HOLDING,
     DENIAL_LOG_OPEN,
 };
 
@@ -34,20 +38,22 @@ enum denial_notice { DENIAL_INVALID_ACL = 1, DENIAL_NO_CHROOT = 2 };
 
 struct denial_log {
     enum denial_log_state state;
-    struct buf held; /* lines, each with its NUL */
+    struct buf held; /* messages not yet logged, each terminated by a NUL */
     struct denial seen[DENIALS_MAX];
     size_t count;
-    int64_t since_ms; /* when the first of them was seen */
-    int64_t quota_ms; /* when a server last enforced a hard quota; 0: never */
+    int64_t since_ms; /* time of the first denial in `seen` */
+    int64_t quota_ms; /* when a server last enforced a hard quota, or 0 if never */
     unsigned notices; /* bits of enum denial_notice that have been logged */
 };
 
-/* Notes that the ACL of path lacks perm, which is a ZOO_PERM_ bit. */
+/* Logs that the ACL of the znode at path denies perm, which is a ZOO_PERM_ bit. Nothing is logged
+ * if the same denial was logged before, or if a limit on these messages has been reached. */
 void denial_log_note(struct core *core, const char *path, int perm);
-/* Does the same if the server has refused the request with NOAUTH. Also logs a rejected acl= and a missing chroot. */
+/* Logs a denial if the server has refused the request with NOAUTH. Also logs if the servers reject
+ * the ACL of the option acl=, or if the mount's chroot does not exist. */
 void denial_log_on_reply(struct core *core, const struct zk_request *request,
                          const struct zkc_result *result);
-/* Logs what was held back. Call it when the mount is ready. */
+/* Logs the messages that were held back during startup. Call this when the mount is ready. */
 void denial_log_open(struct core *core);
 void denial_log_fini(struct denial_log *log);
 

@@ -19,9 +19,12 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* Nobody is kept from a signal for longer, if it can be helped. */
+/* How long a request may wait before a signal interrupts it, in the cases where the signal does not
+ * interrupt it at once. */
 enum { MOMENT_MS = 1000 };
-/* Most calls end before the first look. However many wait, the looks take a few per cent of a core. */
+/* Callers that have received a signal are checked every LOOK_EVERY_MS, and most calls finish before
+ * the first check. At most LOOKS_MAX are checked at a time, which limits the cost to a few percent
+ * of a CPU. */
 enum { LOOK_EVERY_MS = 20, LOOKS_MAX = 32 };
 
 void requests_init(struct requests *all)
@@ -31,9 +34,10 @@ void requests_init(struct requests *all)
     list_init(&all->delayed);
 }
 
-/* ---- the debug log of failed calls -------------------------------------------------------------------------------------- */
+/* ---- the debug log of failed calls ----------------------------------------------------------- */
 
-/* Returns NULL for an operation whose failure is not logged. */
+/* Returns the name under which a failure of the operation is logged, or NULL if it is not
+ * logged. */
 static const char *call_name(enum op_kind kind)
 {
     switch (kind) {
@@ -56,7 +60,8 @@ static const char *call_name(enum op_kind kind)
     }
 }
 
-/* An invalid name can contain a newline or an escape sequence, so it is not printed. */
+/* Prints the path of the inode, followed by name if that is not NULL. An invalid name is printed as
+ * "?", because it could contain a newline or an escape sequence. */
 static void print_path(const struct core *core, uint64_t ino, const char *name, struct buf *out)
 {
     const struct inode *inode = inode_find(&core->cache.table, ino);
@@ -66,7 +71,8 @@ static void print_path(const struct core *core, uint64_t ino, const char *name, 
     }
 }
 
-/* The operation's names are valid only in its first step, so the line is prepared before the outcome is known. */
+/* Returns the start of the message to log if the operation fails, or NULL. The text is prepared
+ * before the outcome is known, because the names in op are valid only during the first step. */
 __attribute__((cold, noinline)) static char *describe(const struct core *core, const struct op *op)
 {
     const char *call = call_name(op->kind);
@@ -101,7 +107,7 @@ __attribute__((cold, noinline)) static void log_failed_call(struct request *r, i
                strerror(err), cause_name(r->failure.cause), cause_text(r->failure.cause));
 }
 
-/* ---- keeping one ------------------------------------------------------------------------------------------------------- */
+/* ---- keeping a request for a later step ------------------------------------------------------ */
 
 void request_begin(struct request *r, struct core *core, const struct op *op)
 {
@@ -135,7 +141,7 @@ void request_keep_at(struct request *r, struct request *to, enum request_kind ki
     to->kind = kind;
     to->results = NULL;
     to->on_given_up = NULL;
-    /* One that was kept before keeps its places. */
+    /* A request that is already waiting keeps its position in both lists. */
     list_push_back(list_is_empty(&r->link) ? &r->core->requests.waiting : &r->link, &to->link);
     list_init(&to->signalled);
     if (!list_is_empty(&r->signalled)) {
@@ -161,7 +167,7 @@ bool request_is_waiting(const struct core *core, uint64_t id)
     return !list_is_empty(waiting) && list_entry(waiting->prev, struct request, link)->id == id;
 }
 
-/* ---- answering --------------------------------------------------------------------------------------------------------- */
+/* ---- replying -------------------------------------------------------------------------------- */
 
 void reply_with(struct request *r, struct action *take)
 {
@@ -212,7 +218,7 @@ void reply_bytes(struct request *r, const void *bytes, size_t len)
     }
 }
 
-/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+/* ---- signals --------------------------------------------------------------------------------- */
 
 static struct request *find(const struct core *core, uint64_t id)
 {
@@ -292,14 +298,16 @@ static void on_disposition(void *arg, const struct proc_query *p)
     if (!r) {
         return;
     }
-    /* Who comes during an outage has as long to wait as those before him. */
+    /* During an outage, the waiting time counts from the loss of the connection, even for a request
+     * that arrived later. */
     bool is_outage = !core->session.is_connected && core->session.lost_ms < r->began_ms;
     int64_t waited_ms = core->now.ms - (is_outage ? core->session.lost_ms : r->began_ms);
     bool must_withdraw = false;
     bool may_end = request_may_end(r->kind, (enum caller)p->found, waited_ms, &must_withdraw);
 
     if (must_withdraw && r->changes == 1 && r->open_change) {
-        zk_request_cancel(core, r->open_change); /* its answer tells whether that was in time */
+        /* The write's result shows whether the cancellation came in time. */
+        zk_request_cancel(core, r->open_change);
     }
     r->is_withdrawn = must_withdraw && r->changes == 0;
     if (may_end || r->is_withdrawn || (MUTANT(SIGNAL) && r->kind == REQUEST_CHANGES)) {

@@ -3,19 +3,24 @@
 #define FUSEFS_CORE_STEP_REQUEST_H
 
 /*
- * A request of the kernel, from its arrival to its one answer. An operation answers it in the step in which it comes, or keeps
- * it, as the first member of whatever it goes on with.
+ * Tracks a FUSE request from its arrival until its single reply. An operation either replies in the
+ * step in which the request arrives, or "keeps" the request as the first member of a struct that
+ * holds the operation's state. A request is "open" until it has had its reply.
  *
- * A request that is kept may be given up, with EINTR, because its caller has had a signal. The operation goes on to its end all
- * the same, and its answer is dropped. The kernel knows nothing of a change that succeeds after that, so it is told of it as of
- * another host's. A signal alone ends nothing: for as long as there are such requests, their callers are looked at (enum caller).
+ * If the calling process gets a signal, the mount may give up a kept request by replying EINTR. The
+ * operation still runs to its end, but its reply is dropped. If its change succeeds after that, the
+ * kernel does not know of the change, and is notified as if another host had made it.
  *
- *                       the caller dies      a handler of the caller's is to run
- *      REQUEST_STANDS   after a moment       never
- *      REQUEST_CHANGES  as REQUEST_READS for as long as nothing has been sent, which is called back then; after that as
- *                       REQUEST_STANDS, since it may have been carried out
- *      REQUEST_READS    at once              after a moment
- *      REQUEST_QUEUES   at once              at once
+ * A signal alone does not end a request. The mount keeps checking in /proc what the signal will do
+ * to the caller (enum caller), and gives the request up as follows:
+ *
+ *                       the signal is fatal   a signal handler is to run
+ *      REQUEST_STANDS   after a second        never
+ *      REQUEST_READS    at once               after a second
+ *      REQUEST_QUEUES   at once               at once
+ *      REQUEST_CHANGES  Like REQUEST_READS while no write has been sent, and the unsent
+ *                       write is cancelled. Once a write has been sent, like REQUEST_STANDS,
+ *                       since the write may have been applied.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,112 +38,137 @@ struct core;
 struct query_results;
 
 enum request_kind {
-    REQUEST_CHANGES, /* by ZooKeeper requests that name it as their requester */
-    REQUEST_READS,   /* changes nothing, or nothing that would stay */
-    REQUEST_QUEUES,  /* ... and waits for another process, which may take for ever */
-    REQUEST_STANDS,  /* is carried out whatever becomes of its caller */
+    REQUEST_CHANGES, /* sends ZooKeeper writes that name this request as their requester */
+    REQUEST_READS,   /* changes nothing, or nothing permanent */
+    REQUEST_QUEUES,  /* like REQUEST_READS, but may wait forever for another process */
+    REQUEST_STANDS,  /* is carried out even if the calling process is interrupted */
 };
 
 struct request {
-    struct list link; /* in requests.waiting, while it is kept and open */
+    struct list link; /* in requests.waiting, while the request waits for its reply */
     struct core *core;
-    fuse_req_t req; /* NULL: answered, given up, or kept elsewhere */
+    fuse_req_t req; /* NULL after the reply, or after the request was moved to another struct */
     uint64_t id;
-    pid_t thread; /* that waits */
-    uid_t uid;    /* its file system user and group */
+    pid_t thread; /* the calling thread, which waits for the reply */
+    uid_t uid;    /* the caller's file system user id; gid is its group id */
     gid_t gid;
-    enum request_kind kind; /* its keeper may change it */
-    int64_t began_ms;       /* monotonic */
-    struct list signalled;  /* in requests.signalled, once its caller has had a signal */
-    unsigned changes;       /* that were asked for, less those that have been refused */
-    uint64_t open_change;   /* id of the ZooKeeper request of one that has no answer yet; 0: none */
-    bool is_withdrawn;      /* the caller has been told that nothing is changed */
-    bool is_begun;          /* see request_note_begun */
-    bool is_done;           /* its keeper says: if it is given up now, it has succeeded */
-    bool is_given_up;       /* the kernel has had EINTR */
-    /* What is known of its caller, while its operation is run again (deferred_op.h); else NULL. */
+    /* Determines how a signal affects the request. The operation may change the kind while it
+     * runs. */
+    enum request_kind kind;
+    int64_t began_ms;      /* monotonic time at which the request arrived */
+    struct list signalled; /* in requests.signalled, once the caller has received a signal */
+    unsigned changes;      /* number of ZooKeeper writes issued, not counting refused writes */
+    uint64_t open_change;  /* id of the ZooKeeper write that awaits its reply, or 0 if none */
+    /* The caller has received EINTR with the promise that nothing changes, so further writes are
+     * refused. */
+    bool is_withdrawn;
+    bool is_begun;    /* the request has had side effects; see request_note_begun */
+    bool is_done;     /* the operation has succeeded, so a signal must not cause EINTR */
+    bool is_given_up; /* the kernel has received EINTR as the reply */
+    /* The results of /proc queries about the caller, while a deferred operation is being run again
+     * (deferred_op.h). NULL at other times. */
     const struct query_results *results;
-    void (*on_given_up)(struct request *r); /* may be NULL */
-    /* For the debug log of failed calls. */
-    char *description;      /* owned while the request is open; NULL: a failure is not logged */
-    struct failure failure; /* see request_note_failure */
+    /* Called after a signal has ended the request; may be NULL. */
+    void (*on_given_up)(struct request *r);
+    /* The start of the debug message that is logged if the system call fails, or NULL if a failure
+     * is not logged. The request owns the string until its reply. */
+    char *description;
+    struct failure failure; /* the cause to log; see request_note_failure */
 };
 
 struct requests {
-    struct list waiting; /* struct request, the oldest first */
-    /* Those of them whose callers have had a signal, longest not looked at first. */
+    struct list waiting; /* the requests that wait for a reply, oldest first */
+    /* The waiting requests whose callers have received a signal. The request whose caller was
+     * checked least recently comes first. */
     struct list signalled;
-    uint64_t last_id; /* of requests and of their changes */
-    bool is_timed;    /* a timer runs for the next look */
-    /* Background reads that wait for the next write, see zk_request.h. */
-    struct list delayed; /* struct zk_request */
+    uint64_t last_id; /* the last id given to a FUSE request or to one of its writes */
+    bool is_timed;    /* a timer is running for the next check of signalled callers */
+    /* Background reads that are held back to be sent with the next request; see zk_request.h. */
+    struct list delayed; /* a list of struct zk_request */
     bool has_delay_timer;
-    size_t background; /* requests in flight that no program waits for, see read/background.h */
-    unsigned awaited;  /* refused reads that a lock has to wait for, see zk_request_retry */
-    int64_t refusal_log_ms; /* monotonic; no refused read is logged before it */
-    unsigned writes;    /* in the current series */
-    int64_t written_ms; /* monotonic time of the last reply to one */
+    /* Counts the requests in flight that no program waits for; see read/background.h. */
+    size_t background;
+    /* Counts the refused reads that must succeed before a lock is granted; see zk_request_retry. */
+    unsigned awaited;
+    int64_t refusal_log_ms; /* monotonic time before which no further refused read is logged */
+    unsigned writes;        /* number of writes in the current series of rapid writes */
+    int64_t written_ms;     /* monotonic time of the last reply to a write */
 };
 
 void requests_init(struct requests *all);
 
-/* ---- keeping one ------------------------------------------------------------------------------------------------------- */
+/* ---- keeping a request for a later step ------------------------------------------------------ */
 
-/* Makes r the request of an operation that has just come. For mount_step. */
+/* Initializes r for an operation that has just arrived from the kernel. mount_step calls this
+ * function. */
 void request_begin(struct request *r, struct core *core, const struct op *op);
 
-/* Returns zeroed memory of that size, which the caller frees, and whose first member is the request from now on. Without memory
- * it answers ENOMEM and returns NULL. */
+/* Allocates `size` zeroed bytes for an operation's state, and moves the request to their start so
+ * that the reply can be sent in a later step. Returns the memory, which the caller frees. If memory
+ * runs out, replies with ENOMEM and returns NULL. */
 void *request_keep(struct request *r, size_t size, enum request_kind kind);
 
-/* Keeps the request in memory that the caller has already. */
+/* Moves the request into `to`, which the caller has allocated, so that the reply can be sent in a
+ * later step. */
 void request_keep_at(struct request *r, struct request *to, enum request_kind kind);
 
-/* Whether the request is still to be answered. Who makes something for the answer, such as an open file, asks this first. */
+/* Returns true if the request still needs a reply. Check this before creating something for the
+ * reply, such as an open file. */
 static inline bool request_is_open(const struct request *r)
 {
     return r->req != NULL;
 }
 
-/* Whether the request with this id, the last one that has come, is kept. For mount_step. */
+/* Returns true if the request with this id, which must be the most recent request, is waiting for a
+ * reply in a later step. mount_step calls this function. */
 bool request_is_waiting(const struct core *core, uint64_t id);
 
-/* ---- answering --------------------------------------------------------------------------------------------------------- */
+/* ---- replying -------------------------------------------------------------------------------- */
 
-/* Answers a request that is open with this action, whose text and more it takes over. */
+/* Replies to the request with this action, and takes ownership of take->text and take->more. The
+ * request must not have had a reply yet. */
 void reply_with(struct request *r, struct action *take);
 
-/* Answers with a positive errno, or with 0 for success. This and the next three do nothing if the request has been given
- * up. */
+/* Replies with a positive errno, or with 0 for success. reply_err, reply_failed, reply_write and
+ * reply_bytes send nothing if a signal has already ended the request. */
 void reply_err(struct request *r, int err);
-/* Like reply_err, for an errno whose cause may not be the default one (failure_from_errno). */
+/* Replies with the failure's errno, and records its cause for the log. Use this instead of
+ * reply_err if the cause may differ from the errno's default cause (failure_from_errno). */
 void reply_failed(struct request *r, struct failure failure);
-/* Answers a write that has taken so many bytes, or has failed with err. */
+/* Replies to a WRITE with the number of bytes written, or with err if err is not 0. */
 void reply_write(struct request *r, int err, size_t len);
-/* Answers with a copy of the bytes, or with ENOMEM. */
+/* Replies with a copy of the bytes, or with ENOMEM if the copy cannot be allocated. */
 void reply_bytes(struct request *r, const void *bytes, size_t len);
 
-/* Records the cause to log if the request later fails with this errno, and returns the errno. The first cause for an errno stays,
- * because the code that detects a failure knows more than the code that replies. */
+/* Records the cause to log if the request later fails with this errno, and returns the errno. A
+ * second cause for the same errno is ignored, because the code that detects a failure knows more
+ * than the code that replies. */
 int request_note_failure(struct request *r, struct failure failure);
 
-/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+/* ---- signals --------------------------------------------------------------------------------- */
 
-/* Takes in that the caller of the request with this id has had a signal, if it still waits. For mount_step. */
+/* Records that the caller of the request with this id has received a signal, and starts checking
+ * that caller periodically. Does nothing if the request is no longer waiting. mount_step calls this
+ * function. */
 void request_on_signal(struct core *core, uint64_t id);
 
-/* Records that the request has had effects, so that a successor must not simply run it again. */
+/* Records that the request has had side effects, so that a daemon that takes over the mount must
+ * not simply run it again. */
 void request_note_begun(struct request *r);
-/* Records that a request whose reply is only an errno has succeeded, and that the reply follows in a later step. The core shows
- * the change from now on, so the kernel must be told of success, also after a signal or by a successor. */
+/* Records that a request whose reply is only an errno has succeeded, although the reply follows in
+ * a later step. The change is visible from now on, so the reply must report success even if a
+ * signal arrives or a new daemon takes over. */
 void request_note_succeeded(struct request *r);
-/* Counts a change that is asked for on behalf of the request, and returns the id of its ZooKeeper request. For zk_request.c,
- * as the next one. */
+/* Counts a ZooKeeper write that is issued on behalf of the FUSE request, and returns an id for the
+ * write. Only zk_request.c calls this function and request_end_change. */
 uint64_t request_begin_change(struct request *r);
-/* Takes in the answer to that change. */
+/* Records the result of the write that request_begin_change has counted. If the write was
+ * cancelled, ends the FUSE request as interrupted. */
 void request_end_change(struct request *r, int rc);
 
-/* Whether the table above gives the request up, whatever it has sent. *must_withdraw: it is to be called back if it can be. */
+/* Returns true if a request whose caller has received a signal may be ended now, even if it has
+ * already sent a write. The table at the top of this file has the rules. Sets *must_withdraw if the
+ * request's write should be cancelled, provided that it is still unsent. */
 bool request_may_end(enum request_kind kind, enum caller caller, int64_t waited_ms,
                      bool *must_withdraw);
 

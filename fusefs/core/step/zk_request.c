@@ -18,7 +18,8 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 
-/* So many writes are a series, if each is sent within the pause after a reply to one. */
+/* SERIES_WRITES writes count as a rapid series if each is sent within SERIES_PAUSE_MS of the reply
+ * to an earlier write. During a series, background reads are held back for up to DELAY_MS. */
 enum { SERIES_WRITES = 8, SERIES_PAUSE_MS = 200, DELAY_MS = 50 };
 
 static void count_as_pending(struct core *core, struct zk_request *a)
@@ -95,7 +96,7 @@ void zk_request_on_reply(struct core *core, struct zk_request *take,
     free(take);
 }
 
-/* ---- reads ------------------------------------------------------------------------------------------------------------- */
+/* ---- reads ----------------------------------------------------------------------------------- */
 
 static void on_delay_over(void *arg, bool is_due)
 {
@@ -152,11 +153,11 @@ void zk_request_get_acl(struct core *core, const char *path, unsigned flags, zkc
     add_read(core, ZK_REQUEST_GET_ACL, path, flags, done, arg);
 }
 
-/* ---- refused reads ----------------------------------------------------------------------------------------------------- */
+/* ---- refused reads --------------------------------------------------------------------------- */
 
 struct retry {
     struct core *core;
-    struct zk_request *request; /* owned */
+    struct zk_request *request; /* owned; the read that will be resent */
 };
 
 bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc)
@@ -196,7 +197,7 @@ void zk_request_retry(struct core *core, struct zk_request *a, int rc, bool is_a
     zk_request_timer(core, a->retry_ms, on_retry_due, r);
 }
 
-/* ---- changes ----------------------------------------------------------------------------------------------------------- */
+/* ---- changes --------------------------------------------------------------------------------- */
 
 static struct zk_request *add_change(struct core *core, enum zk_request_kind kind, const char *path,
                                      struct request *requester, zkc_done_fn done, void *arg)
@@ -274,7 +275,8 @@ void zk_request_delete(struct core *core, const char *path, int version, struct 
     add_change(core, ZK_REQUEST_DELETE, path, requester, done, arg)->version = version;
 }
 
-/* Copies the steps, and their paths behind them, into one block; NULL without memory. */
+/* Copies the steps of a multi, followed by their paths, into a single allocation. Returns NULL if
+ * memory runs out. */
 static struct zkc_step *copy_steps(const struct zkc_step *steps, int count)
 {
     size_t bytes = (size_t)count * sizeof(*steps);
@@ -308,7 +310,7 @@ void zk_request_cancel(struct core *core, uint64_t id)
     add(core, ZK_REQUEST_CANCEL, "", NULL, NULL)->id = id;
 }
 
-/* ---- watches, and time ------------------------------------------------------------------------------------------------- */
+/* ---- watches and timers ---------------------------------------------------------------------- */
 
 void zk_request_unwatch(struct core *core, const char *path, bool data, bool children,
                         zkc_done_fn done, void *arg)

@@ -3,16 +3,20 @@
 #define FUSEFS_CORE_STEP_ZK_REQUEST_H
 
 /*
- * Issues ZooKeeper requests from inside a step. Each function queues one, and corresponds to the function of the same name in
- * client/zkc/zkc.h. done, which may be NULL, gets the reply in a later step. Requests are sent and completed in order.
+ * Issues ZooKeeper requests from inside a step of the core. Each function queues one request, and
+ * corresponds to the function of the same name in client/zkc/zkc.h. The callback `done`, which may
+ * be NULL, receives the reply in a later step. Requests are sent and completed in order.
  *
- * During a series of writes, background reads (ZKC_PATIENT | ZKC_MANY) wait up to 50 ms and leave with the next request. So the
- * watches that each write uses up are renewed without round trips or packets of their own.
+ * During a rapid series of writes, background reads (ZKC_PATIENT | ZKC_MANY) are held back for up
+ * to 50 ms and are sent with the next request. In this way, renewing the watches that each write
+ * triggers costs no extra round trips or packets.
  *
- * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the reply.
+ * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the
+ * reply arrives.
  *
- * The requester of a write is the FUSE request that waits for it, and must outlive it. It may cancel the write while that is
- * unsent (request.h); the result is then ZKC_WITHDRAWN. NULL: the write cannot be cancelled.
+ * The `requester` of a write is the FUSE request that waits for the write, and it must outlive the
+ * write. The requester may cancel a write that is still unsent (request.h), and the result is then
+ * ZKC_WITHDRAWN. If requester is NULL, the write cannot be cancelled.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,10 +43,11 @@ void zk_request_set(struct core *core, const char *path, const void *data, int l
                     struct request *requester, zkc_done_fn done, void *arg);
 void zk_request_set_acl(struct core *core, const char *path, const struct ACL_vector *acl,
                         int version, struct request *requester, zkc_done_fn done, void *arg);
-/* Creates a persistent znode with the ACL of new znodes. */
+/* Creates a persistent znode with the mount's default ACL for new znodes. */
 void zk_request_create(struct core *core, const char *path, const void *data, int len,
                        struct request *requester, zkc_done_fn done, void *arg);
-/* Creates one of any mode, with the metadata if that is given and valid. ttl_ms is -1 unless the mode has a time to live. */
+/* Creates a znode with any ZooKeeper create mode. If metadata is given and valid, it is added to
+ * the znode's ACL. ttl_ms must be -1 unless the mode has a time to live. */
 void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
                             const struct metadata *metadata, int mode, int64_t ttl_ms,
                             struct request *requester, zkc_done_fn done, void *arg);
@@ -62,21 +67,25 @@ void zk_request_unwatch_tree(struct core *core, const char *path, zkc_done_fn do
 void zk_request_thin_watches(struct core *core, const char *path, const char *const *names,
                              size_t count, zkc_done_fn done, void *arg);
 
-/* Cancels the write with this id, if it still waits for a connection. */
+/* Cancels the write with this id, if the write is still waiting for a connection. */
 void zk_request_cancel(struct core *core, uint64_t id);
 
-/* Calls fn once delay_ms have passed; earlier, with is_due false, if the session is closed. */
+/* Calls fn after delay_ms. If the session is closed first, fn is called early with is_due set to
+ * false. */
 void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
-/* The same for a timer that defers a read, which counts as a pending request meanwhile. */
+/* Starts a timer for a read that is being postponed. It works like zk_request_timer, but counts as
+ * a pending request until it fires. */
 void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
 
-/* Whether the server has refused a read without a deadline, as with THROTTLEDOP. Such a read has set no watch. */
+/* Returns true if `a` is a read without a deadline that the server has refused, for example with
+ * THROTTLEDOP, and that should be retried. A refused read has set no watch. */
 bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc);
-/* Sends it again after a pause that doubles each time. It stays pending, and keeps its place in the window. is_awaited: locks
- * wait for its answer. */
+/* Resends a refused read after a delay that doubles with each attempt. Meanwhile the read still
+ * counts as pending, and against the limit on background requests. If is_awaited is true, locks are
+ * not granted until the read has completed. */
 void zk_request_retry(struct core *core, struct zk_request *a, int rc, bool is_awaited);
 
-/* Calls the request's callback, and frees the request. For mount_step. */
+/* Calls the request's callback, and frees the request. mount_step calls this function. */
 void zk_request_on_reply(struct core *core, struct zk_request *take,
                          const struct zkc_result *result);
 
