@@ -24,7 +24,8 @@ void backups_note(struct core *core, const struct rename_end *e)
     }
 }
 
-/* Returns the change that has this many after it; NULL if it is too old to belong to a change at that time. */
+/* Returns the recorded change at position `age`, where 0 is the newest. Returns NULL if there is no
+ * such change, or if it was queued more than RENAMES_WAIT_MS before queued_ms. */
 static const struct recent_change *change_at(const struct core *core, int64_t queued_ms, size_t age)
 {
     const struct recent_changes *recent = &core->renames->recent;
@@ -54,7 +55,8 @@ static struct inode *find_successor(const struct core *core, const struct inode 
                                                                                            : NULL;
 }
 
-/* Returns the last write of that length to a sibling up to that txn, or NULL. Empty files are no evidence. */
+/* Looks for the backup of a deleted file. Returns the latest recent write, up to last_zxid, that
+ * gave a sibling the deleted file's length, or NULL. Empty files do not count as evidence. */
 static const struct recent_change *
 find_candidate(const struct core *core, const struct rename_end *deletion, int64_t last_zxid)
 {
@@ -72,7 +74,8 @@ find_candidate(const struct core *core, const struct rename_end *deletion, int64
     return found;
 }
 
-/* Returns the candidate's inode if it is still at that version, or NULL. */
+/* Returns the candidate's inode if the file has not been written since that change, or else
+ * NULL. */
 static struct inode *find_unchanged(const struct core *core, const struct recent_change *candidate)
 {
     struct inode *file = inode_find(&core->cache.table, candidate->ino);
@@ -92,7 +95,9 @@ static bool is_recreated(const struct core *core, const struct rename_end *delet
     return false;
 }
 
-/* rsync and vim delete the old backup first, which hides the txn of their rename. */
+/* Returns true if a save seems to be half done: the old backup has been replaced, and no file has
+ * been created in the directory since. rsync and vim delete the old backup before they rename the
+ * file, which hides the transaction of the rename from this mount. */
 static bool is_half_saved(const struct core *core, const struct rename_end *deletion,
                           const struct recent_change *candidate)
 {
@@ -141,7 +146,8 @@ bool backups_is_saved(const struct core *core, const struct rename_end *deletion
     if (!c) {
         return false;
     }
-    /* A job that deletes and creates several similar files renames none of them. */
+    /* If the supposed backup was itself deleted and recreated, this may be a job that deletes and
+     * creates several similar files without renaming any of them. */
     bool may_be_bulk = is_recreated(core, deletion, c);
     const struct inode *backup = find_unchanged(core, c);
     if (gone->value && backup && backup->value) {

@@ -3,11 +3,15 @@
 #define FUSEFS_CORE_NOTIFY_BACKUPS_H
 
 /*
- * Recognizes another host's save with a backup: a rename of f to f.bak, and then a new f. A mount that reads the directory only after
- * both cannot tell which txn deleted f (renames.h). It would raise DELETE, at which some watchers give up.
+ * Detects that another host has saved a file with a backup, that is, by renaming f to f.bak and
+ * then creating a new f. If this mount reads the directory only after both steps, it cannot
+ * determine which transaction deleted f, and so it cannot recognize the rename in the usual way
+ * (renames.h). It would raise an inotify DELETE event, after which some watchers stop watching the
+ * file.
  *
- * The evidence of the rename is a sibling that got the old file's bytes just before the new file was created. If the mount lacks
- * either value, the lengths must be equal and the two txns adjacent.
+ * This module infers the rename from a sibling file that received the old file's bytes just before
+ * the new file was created. If the mount has not cached both values, it requires instead that the
+ * lengths are equal and that the two transactions are consecutive.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,7 +23,8 @@ struct core;
 struct inode;
 struct rename_end;
 
-/* A remote change of a file. Its event may have been raised, and its inode freed. */
+/* Describes a recent remote change to a file. The entry can outlive both the inotify event and the
+ * inode. */
 struct recent_change {
     enum change change;
     int32_t len;
@@ -27,26 +32,30 @@ struct recent_change {
     uint64_t dir_ino;
     uint64_t path_hash;
     int64_t mzxid;
-    int64_t queued_ms; /* monotonic */
+    int64_t queued_ms; /* monotonic time at which the change was queued */
 };
 
 enum { RECENT_CHANGES_MAX = 1024 };
 
 struct recent_changes {
     struct recent_change ring[RECENT_CHANGES_MAX];
-    size_t count; /* so far */
+    size_t count; /* the number of changes recorded so far, including overwritten entries */
 };
 
-/* Records a change that has been queued. */
+/* Records a newly queued change in the ring of recent changes, if it concerns a persistent file. */
 void backups_note(struct core *core, const struct rename_end *e);
 
-/* Whether the file's last recorded change was an empty create a moment ago. cp creates the new file that way, with O_EXCL. */
+/* Returns true if the last recorded change to the file is recent, and created the file empty. cp
+ * creates a new file in that way, with O_EXCL. */
 bool backups_was_just_created_empty(const struct core *core, const struct inode *file);
 
-/* Returns whether the deletion should wait for evidence: the new file, or a value that is read here. */
+/* Returns true if the deletion's event should wait for more evidence of a save with a backup:
+ * either for the new file to appear, or for a znode's value, which this function then requests. */
 bool backups_prepare(struct core *core, const struct rename_end *deletion);
 
-/* Whether the deletion is to be reported as a rename, because a new file has replaced the deleted one in such a save. */
+/* Returns true if the deletion should be reported as a rename, because a new file has replaced the
+ * deleted file in a save with a backup. If the option announce= selects MOVED_FROM events, any new
+ * file of the same name is enough. */
 bool backups_is_saved(const struct core *core, const struct rename_end *deletion);
 
 #endif

@@ -16,10 +16,10 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
-/* Inodes that are looked at in one step. */
+/* The number of inodes that eviction examines in one step of the core. */
 enum { SLICE = 1000 };
 
-/* The heap is trimmed a little after so much has been freed. */
+/* The heap is trimmed TRIM_DELAY_MS after at least TRIM_BYTES have been freed. */
 enum { TRIM_BYTES = 16 << 20, TRIM_DELAY_MS = 1000 };
 
 void eviction_start(struct core *core)
@@ -37,7 +37,8 @@ void eviction_stop(struct core *core)
 
 static bool hold(struct eviction *i, struct inode *inode);
 
-/* Releases some of what the previous round has held. True: that was the last. */
+/* Releases the next batch of the inodes that the previous round held. Returns true when all of them
+ * have been released. */
 static bool release_some(struct core *core, struct eviction *i)
 {
     for (size_t end = i->next + SLICE; i->next < i->old_count && i->next < end; i->next++) {
@@ -60,7 +61,8 @@ static bool release_some(struct core *core, struct eviction *i)
     return true;
 }
 
-/* False without memory: what cannot be held is read again when somebody wants it. */
+/* Takes a reference to the inode, so that it stays cached until the next round. Returns false if
+ * memory is short; a znode that is evicted as a result is read again when it is needed. */
 static bool hold(struct eviction *i, struct inode *inode)
 {
     if (i->count == i->cap) {
@@ -77,8 +79,8 @@ static bool hold(struct eviction *i, struct inode *inode)
     return true;
 }
 
-/* Holds the most recently used files that can be read without a server. A file that was never looked up has only been read
- * ahead. */
+/* Keeps the most recently used files in the cache, so that they can be read without a server. It
+ * skips files that were never shown to the kernel, since those have only been read ahead. */
 static void hold_recent(struct core *core, struct eviction *i)
 {
     struct list *lru = &core->cache.table.lru;
@@ -92,7 +94,8 @@ static void hold_recent(struct core *core, struct eviction *i)
     }
 }
 
-/* Holds some of the znodes that the kernel knows. True: those were the last. */
+/* Takes references to the next batch of znodes that the kernel knows. Returns true when the walk
+ * over all inodes has ended. */
 static bool hold_some(struct core *core, struct eviction *i)
 {
     struct list *all = &core->cache.table.all;
@@ -129,11 +132,13 @@ void eviction_run(struct core *core)
         i->phase = EVICTION_RELEASING;
         i->old_count = i->count;
         i->is_full = core->cache.table.count > EVICTION_KNOWN_MAX;
-        if (i->old_count > 0 && i->is_full) { /* else nothing is evicted in this round */
+        if (i->old_count > 0 && i->is_full) { /* otherwise this round evicts no idle file */
             hold_recent(core, i);
         }
     } else if (i->phase == EVICTION_RESTING) {
-        eviction_start(core); /* what is known is all that there is to read now */
+        /* Skip this round: while the mount is disconnected, the cache is all that programs can
+         * read. */
+        eviction_start(core);
     } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {
         i->phase = EVICTION_HOLDING;
         if (core->cache.table.count <= EVICTION_KNOWN_MAX && !core->refetch->has_busy) {

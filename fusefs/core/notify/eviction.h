@@ -3,18 +3,23 @@
 #define FUSEFS_CORE_NOTIFY_EVICTION_H
 
 /*
- * Cache eviction, so that a nightly find or updatedb does not leave two watches per znode at the servers. Only the kernel
- * knows which dentries are in use, and it keeps unused ones until memory is short. So once per idle_time= it is made to drop
- * those that no open file, inotify watch, working directory or mount pins. Their inodes are kept for one more round, in which
- * a lookup needs no request:
+ * Evicts unused znodes from the mount's cache, so that a nightly find or updatedb does not leave
+ * two watches per znode on the servers. Only the kernel knows which dentries are in use, and it
+ * keeps unused dentries until memory is short. Eviction therefore runs in rounds, one per
+ * idle_time=. A round makes the kernel drop every dentry that is not pinned by an open file, an
+ * inotify watch, a working directory or a mount. This module holds a reference to their inodes for
+ * one more round, during which a lookup needs no ZooKeeper request:
  *
- *      looked up --> known to the kernel --round--> held here --round--> freed; unwatch.h removes the watches
- *                            ^                          |
- *                            +------ looked up again ---+
+ *   looked up --> known to the kernel --round--> held here --round--> freed, and unwatch.h
+ *                         ^                          |                removes the watches
+ *                         +------ looked up again ---+
  *
- * Up to EVICTION_KNOWN_MAX znodes, only busy ones are evicted (refetch.h). Beyond that, as many files with cached values stay
- * for offline reads, the most recently used ones.
- * ACTION_SHRINK needs privileges: in an ordinary user's mount, dentries stay until the kernel drops them.
+ * While the cache has at most EVICTION_KNOWN_MAX znodes, only busy znodes, which change often
+ * without being used, are evicted (refetch.h). In a larger cache, up to that number of the most
+ * recently used files with cached values stay, so that they can be read during an outage.
+ *
+ * ACTION_SHRINK needs privileges. In an ordinary user's mount, dentries therefore stay until the
+ * kernel drops them by itself.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,30 +31,36 @@ struct inode;
 enum { EVICTION_KNOWN_MAX = 10000 };
 
 struct eviction {
-    /* a round takes many steps */
+    /* The phase of the current eviction round, which takes many steps of the core. */
     enum { EVICTION_RESTING, EVICTION_RELEASING, EVICTION_HOLDING } phase;
-    int64_t due_ms;      /* monotonic; of the next step; INT64_MAX: there are no rounds */
-    struct inode **held; /* owned; each referenced */
+    /* The monotonic time at which eviction next has work, or INT64_MAX if eviction is off. */
+    int64_t due_ms;
+    struct inode **held; /* owned; holds a reference to each inode */
     size_t count;
     size_t cap;
-    size_t old_count; /* EVICTION_RELEASING: the first so many are of the previous round */
-    size_t next;      /* ... and this many of those have been released */
-    /* referenced; EVICTION_HOLDING: where the walk through all inodes goes on; NULL: at the first */
+    /* In EVICTION_RELEASING, the number of entries at the start of `held` that the previous round
+     * added. */
+    size_t old_count;
+    size_t next; /* the index in `held` of the next old entry to release */
+    /* In EVICTION_HOLDING, the inode after which the walk over all inodes continues, or NULL to
+     * start at the first inode. Holds a reference. */
     struct inode *last;
-    bool is_full; /* this round began with more than EVICTION_KNOWN_MAX */
+    bool is_full; /* the cache had more than EVICTION_KNOWN_MAX inodes when this round began */
     bool has_trim_timer;
 };
 
-/* Sets the time of the first round. */
+/* Schedules the next eviction round for idle_time= from now, unless eviction is off. */
 void eviction_start(struct core *core);
 
-/* Takes the next step of a round, if one is due. For a notifier thread, while the helper is idle. */
+/* Performs the next step of an eviction round, if a step is due. Call it on a notifier thread,
+ * while the event helper is idle. */
 void eviction_run(struct core *core);
 
-/* Has the heap trimmed once closed files have freed much of it. For the end of each step. */
+/* Schedules a trim of the heap once closed files have freed enough memory. Call it at the end of
+ * each step of the core. */
 void eviction_trim(struct core *core);
 
-/* Ends the rounds. What is held goes with the inode table. */
+/* Stops eviction. The inodes that it still holds are freed later, together with the inode table. */
 void eviction_stop(struct core *core);
 
 #endif

@@ -15,12 +15,13 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Invalidations of attributes in one step: of a notifier thread, and of any other. */
+/* Limits on the attribute invalidations that one step sends: BATCH_MAX for invalidation_send, on a
+ * notifier thread, and QUICK_MAX for invalidation_send_quick, on any thread. */
 enum { BATCH_MAX = 256, QUICK_MAX = 16 };
 
 struct invalidation {
     struct list link;
-    struct inode *inode; /* referenced; NULL: this is a callback */
+    struct inode *inode; /* holds a reference; NULL if this item is a callback */
     invalidation_fn fn;
     uint64_t id;
 };
@@ -31,7 +32,7 @@ void invalidations_init(struct invalidations *all)
     list_init(&all->sent);
 }
 
-/* ---- queueing ---------------------------------------------------------------------------------------------------------- */
+/* ---- queueing -------------------------------------------------------------------------------- */
 
 static void push(struct core *core, struct invalidation item)
 {
@@ -41,7 +42,7 @@ static void push(struct core *core, struct invalidation item)
     core->invalidations->count++;
 }
 
-/* Returns the parts that the kernel may have cached. */
+/* Returns the STALE_ bits for the parts of the inode that the kernel may have cached. */
 static unsigned cached_parts(const struct inode *inode)
 {
     if (!inode->parent) {
@@ -85,13 +86,14 @@ void invalidation_first(struct core *core, struct inode *inode, unsigned stale, 
     push_first(core, (struct invalidation){ .inode = inode_ref(inode) });
 }
 
-/* ---- one inode --------------------------------------------------------------------------------------------------------- */
+/* ---- one inode ------------------------------------------------------------------------------- */
 
 static void invalidate_entry(struct core *core, const struct inode *inode)
 {
     char alias[ALIAS_SIZE];
     core->stats.invalidations++;
-    /* No event deletes a replaced file, so its own watchers get DELETE_SELF here. */
+    /* No inotify event reports the deletion of a replaced file. ACTION_DELETE_ENTRY makes the
+     * kernel send DELETE_SELF to the programs that watch the file itself. */
     action_add(
         core, &(struct action){
                   .kind = inode->end.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
@@ -109,8 +111,10 @@ static bool is_attr_only(const struct invalidation *item)
 static void invalidate_inode(struct core *core, struct inode *inode, unsigned stale)
 {
     bool drops_pages = stale & STALE_PAGES;
-    /* A local change moves only the readers that poll. Cached readers keep their pages: they ask for the size before each
-     * read, and one that has just asked would get new pages with the old size. */
+    /* After a local change, readers advance to the new version only if the file is being polled.
+     * Readers that use the page cache keep their pages: the kernel requests the size before each of
+     * their reads, and a reader that has just received the old size would otherwise combine it with
+     * new pages. */
     if ((stale & STALE_DATA) || ((stale & STALE_ATTR) && handle_find(inode, handle_is_polled))) {
         page_cache_advance_readers(inode);
         drops_pages = drops_pages || !handle_find(inode, handle_is_cached);
@@ -123,7 +127,8 @@ static void invalidate_inode(struct core *core, struct inode *inode, unsigned st
     }
 }
 
-/* Adds the actions. From here on a further change queues the inode again. */
+/* Adds the actions that send the inode's queued invalidations. From now on, a further change queues
+ * the inode again. */
 static void begin(struct core *core, struct inode *inode)
 {
     unsigned stale = inode->kernel.stale & cached_parts(inode);
@@ -139,7 +144,8 @@ static void begin(struct core *core, struct inode *inode)
     if ((stale & STALE_SIZE) || is_read_anew) {
         kernel_size_raise(core, inode);
     }
-    /* After a local delete the name may belong to a new directory, which would lose its path. */
+    /* Skip the entry if this host has deleted it. The name may now belong to a new directory, which
+     * would lose its path if its entry were invalidated. */
     if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode_is_unlinked_here(inode)) {
         invalidate_entry(core, inode);
     }
@@ -165,7 +171,7 @@ static void end(struct core *core, struct invalidation *item)
     free(item);
 }
 
-/* ---- the queue --------------------------------------------------------------------------------------------------------- */
+/* ---- the queue ------------------------------------------------------------------------------- */
 
 static struct invalidation *oldest(const struct core *core)
 {

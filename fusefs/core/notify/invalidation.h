@@ -3,17 +3,22 @@
 #define FUSEFS_CORE_NOTIFY_INVALIDATION_H
 
 /*
- * Invalidates the kernel's attributes, pages and directory entries. An invalidation can block on a FUSE request that waits for
- * the daemon, so a notifier thread sends them, in order (mount.h). Events (notify.h), lock grants and registrations wait for
- * them:
+ * Invalidates the attributes, pages and directory entries that the kernel has cached. An
+ * invalidation can block on a FUSE request that is waiting for the daemon, so invalidations are
+ * queued, and a notifier thread sends them in order (mount.h). Inotify events (notify.h), lock
+ * grants and service registrations wait for earlier invalidations by putting a callback, shown in
+ * brackets, into the same queue:
  *
- *      change --+--> invalidations:  a  b  [grant]  c  [raise]
- *               |                                        ^
- *               +--> events:  the oldest one ------------+
+ *   change --+--> invalidations:  a  b  [grant]  c  [raise]
+ *            |                                        ^
+ *            +--> events:  the oldest event ----------+
  *
- * They wait for no queued event. A new size waits until the kernel has applied the old one that the event helper was just sent.
+ * An invalidation never waits for a queued event. However, if the event helper has just received a
+ * reply with a file's old size, the file's invalidation waits until the kernel has applied that
+ * reply.
  *
- * An inode is in the queue at most once, but for the empty item that invalidation_first leaves behind.
+ * An inode is in the queue at most once, except that invalidation_first can leave the inode's
+ * earlier item in the queue with nothing to send.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -28,34 +33,40 @@ typedef void (*invalidation_fn)(struct core *core, uint64_t id);
 
 struct invalidations {
     struct list queue; /* struct invalidation, oldest first */
-    struct list sent;  /* those that a notifier thread is sending */
-    size_t count;      /* of both */
+    struct list sent;  /* the invalidations that a notifier thread is sending */
+    size_t count;      /* the number of items in both lists */
 };
 
 void invalidations_init(struct invalidations *all);
 
-/* Queues the invalidation of the parts that these STALE_ bits name, unless the kernel cannot have them. */
+/* Queues an invalidation of the parts of the inode that the STALE_ bits in `stale` name. It skips
+ * parts that the kernel cannot have cached. */
 void invalidation_add(struct core *core, struct inode *inode, unsigned stale);
 
-/* Calls fn in a later step of a notifier thread, once the invalidations that are queued now have been sent. */
+/* Calls fn in a later step of a notifier thread, once the invalidations that are queued now have
+ * been sent. */
 void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id);
 
-/* Does both for one inode, ahead of the queue: it sends those parts and all that is queued for the inode, and then calls fn. */
+/* Puts an invalidation of the inode at the front of the queue, followed by a call of fn. The
+ * invalidation covers the parts in `stale` and everything that was already queued for the inode. */
 void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
                         uint64_t id);
 
-/* ---- for mount_step ---------------------------------------------------------------------------------------------------- */
+/* ---- for mount_step -------------------------------------------------------------------------- */
 
-/* Whether invalidation_send has work. */
+/* Returns true if invalidation_send has work to do. */
 bool invalidation_is_due(const struct core *core);
 
-/* Sends the oldest ones, or calls the oldest callback. For a notifier thread. During shutdown invalidations are discarded. */
+/* Sends the oldest invalidations, or calls the callback if that is the oldest item. Call it on a
+ * notifier thread. During shutdown, it discards invalidations instead of sending them. */
 void invalidation_send(struct core *core);
 
-/* Sends a few of the oldest ones if they cannot block, like those of local writes. Any step may do that, which saves a wakeup. */
+/* Sends the oldest invalidations if the queue is short and they cannot block, which is typical
+ * after local writes. Any thread may call it in a step, which avoids waking a notifier thread. */
 void invalidation_send_quick(struct core *core);
 
-/* Discards all of them and calls the callbacks, since there is no notifier thread any more. */
+/* Discards all queued invalidations and calls the queued callbacks. Call it after the notifier
+ * threads have stopped. */
 void invalidation_drop_all(struct core *core);
 
 #endif

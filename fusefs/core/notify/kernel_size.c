@@ -11,14 +11,16 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
-/* A writer may have dirty pages, and a cached reader may be in the middle of an older version. */
+/* Returns true if the handle may still need the kernel's cached pages. A writer may have dirty
+ * pages, and a reader that uses the page cache may be partway through an older version. */
 static bool needs_pages(const struct handle *h)
 {
     return (h->is_writable && h->reader.has_filled_pages) || page_cache_is_stale(h) ||
            page_cache_may_revert(h);
 }
 
-/* Whether readers get the stored value. The size of bytes that are in memory follows their writes. */
+/* Returns true if readers of the file get the value that is stored in ZooKeeper. If they get bytes
+ * that are only in memory, the kernel's size already follows the writes of those bytes. */
 static bool shows_value(const struct inode *inode)
 {
     if (inode->kind != INODE_FILE && inode->kind != INODE_CONTROL_DATA) {
@@ -73,7 +75,9 @@ void kernel_size_raise(struct core *core, struct inode *inode)
     if (!value || value->len <= inode->kernel.size_min || !shows_value(inode)) {
         return;
     }
-    /* An old last page would be padded with zeros, and the stored byte must not outlive its version. */
+    /* Drop the cached pages before and after storing the byte: before, because the kernel would pad
+     * an old last page with zeros, and after, because the byte must not stay cached once the file
+     * changes again. */
     const struct action drop_pages = { .kind = ACTION_INVAL_PAGES, .ino = inode->ino };
     action_add(core, &drop_pages);
     action_add(core, &(struct action){ .kind = ACTION_STORE_BYTE,

@@ -3,14 +3,19 @@
 #define FUSEFS_CORE_NOTIFY_KERNEL_SIZE_H
 
 /*
- * Keeps the kernel's size of a file from cutting or padding what is read. sendfile, splice, copy_file_range, mappings and AIO stop
- * at that size, and an invalidation does not renew it. So an open for reading waits until the size is safe:
+ * Keeps an outdated file size in the kernel from truncating or padding what programs read.
+ * sendfile, splice, copy_file_range, memory mappings and AIO all stop at the size that the kernel
+ * has cached, and an invalidation does not refresh that size. An open for reading therefore waits
+ * until the size is safe.
  *
- *      too small    FUSE_NOTIFY_STORE of the last byte raises it
- *      too large    the first short read lowers it, unless an invalidation overlaps that read; so a pending one is sent first
+ * If the kernel's size is too small, the mount raises it by sending the file's last byte with
+ * FUSE_NOTIFY_STORE. If it is too large, the first short read lowers it, unless an invalidation
+ * overlaps that read. The mount therefore sends any pending invalidation first.
  *
- * inode.kernel.size_min is a lower bound. Every reply from which the kernel may take a size lowers it (inode_note_size). No such
- * reply raises it, since the kernel may discard one. The last writer's release resets it.
+ * inode.kernel.size_min is a lower bound on the kernel's size. Every reply from which the kernel
+ * may take a smaller size lowers the bound (inode_note_size). Such a reply never raises the bound,
+ * because the kernel may discard the reply. The bound is reset when the last writer releases the
+ * file.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,19 +23,25 @@
 struct core;
 struct inode;
 
-/* Whether an open for reading has to wait for invalidation_first with STALE_SIZE. */
+/* Returns true if the kernel's size of the file may be wrong. An open for reading must then call
+ * invalidation_first with STALE_SIZE, and wait for it. */
 bool kernel_size_is_unsafe(const struct core *core, struct inode *inode);
 
-/* Whether a remote change raises the size at once. Open descriptors need that, above all after a lock. Cached readers ask for it. */
+/* Returns true if a remote change should raise the kernel's size of the file immediately. Open
+ * descriptors need this, especially after they acquire a lock. With the option page_cache it is
+ * unnecessary, because the kernel requests the size before it reads. */
 bool kernel_size_follows_changes(const struct core *core, const struct inode *inode);
 
-/* Records that the znode's value has arrived after its Stat, whose invalidation could not raise the size without it. */
+/* Handles a znode's value that has arrived later than its Stat. The invalidation for the Stat could
+ * not raise the kernel's size without the value, so this queues another where needed. */
 void kernel_size_note_late_value(struct core *core, struct inode *node);
 
-/* Adds the actions that raise the size to that of the cached value, if that is needed and possible. For invalidation.c. */
+/* Adds the actions that raise the kernel's size of the file to the length of the cached value, if
+ * that is necessary and possible. Only invalidation.c calls it. */
 void kernel_size_raise(struct core *core, struct inode *inode);
 
-/* Records a successful write(2) that ended at this offset. */
+/* Records that a successful write(2) ended at the offset `end`, so that the kernel's size of the
+ * file is at least that large. */
 void kernel_size_note_write(struct inode *inode, size_t end);
 
 #endif

@@ -9,11 +9,13 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Changes behind the first end. */
+/* The number of later changes that are searched for the other end of a rename. */
 enum { SEARCHED_MAX = 64 };
-/* One for the new file, and one for its value. */
+/* A deletion waits at most twice for evidence of a backup: once for the new file, and once for its
+ * value. */
 enum { AWAITS_MAX = 2 };
-/* Each wait delays all queued events by a round trip, so a longer queue does without that evidence. */
+/* Each wait for evidence of a backup delays all queued events by a round trip. With more queued
+ * events than this, a deletion is reported without waiting. */
 enum { DELAYED_EVENTS_MAX = 128 };
 
 void renames_init(struct renames *all)

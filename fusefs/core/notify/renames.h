@@ -3,14 +3,16 @@
 #define FUSEFS_CORE_NOTIFY_RENAMES_H
 
 /*
- * Finds out which of the changes that watchers are to hear of are the two ends of a rename. One txn has made both
- * (deletion_record.h), and the bytes are the same. What tells of the second end may still be on its way when the first one is
- * to be announced: so that waits for the names that are being read, for a moment.
+ * Detects which pairs of queued changes are the two ends of a rename on another host, so that
+ * inotify can report them as a move. Two changes form a rename if one transaction made both
+ * (deletion_record.h) and the files have the same bytes. The mount may not know of the second
+ * change yet when the first is due to be reported. The first change therefore waits briefly while
+ * directory listings and new names are still being read.
  *
- *      elsewhere                         here, queued            announced
- *      create b, delete a   in one txn   a deleted, b created    a moved to b
- *      set b, delete a      in one txn   b changed, a deleted    a moved to b, which it replaces
- *      set b, delete c      ... and c was not seen: b changed    something moved to b
+ *   on the other host                  queued here            reported as
+ *   create b, delete a, in one txn     a deleted, b created   a moved to b
+ *   set b, delete a, in one txn        b changed, a deleted   a moved to b, replacing it
+ *   the same, but a was never seen     b changed              an unknown file moved to b
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,19 +24,21 @@
 struct core;
 struct inode;
 
-/* How long the first end waits for the other one, at most. */
+/* The longest time for which the first change of a possible rename waits for the second. */
 enum { RENAMES_WAIT_MS = 200 };
 
-/* One change that is queued; embedded in its notification. */
+/* A queued change that may be one end (the source or the target) of a rename. It is embedded in its
+ * notification. */
 struct rename_end {
     struct list link; /* in renames.queued */
-    /* borrowed of the notification; NULL: the notification is of no such change */
+    /* The changed inode, borrowed from the notification. It is NULL if the notification is not for
+     * a creation, a deletion or a data change. */
     struct inode *inode;
     enum change change; /* CHANGE_CREATED, CHANGE_DELETED or CHANGE_DATA */
-    int64_t queued_ms;  /* monotonic */
-    int64_t awaited_ms; /* monotonic time of the first of the */
-    int awaits;         /* calls of renames_await_backup that made it wait */
-    bool is_told;       /* with the other end */
+    int64_t queued_ms;  /* monotonic time at which the change was queued */
+    int64_t awaited_ms; /* monotonic time at which renames_await_backup first delayed the change */
+    int awaits;         /* how often renames_await_backup has delayed the change */
+    bool is_told;       /* the change has already been reported as part of a rename */
 };
 
 struct renames {
@@ -44,24 +48,30 @@ struct renames {
 
 void renames_init(struct renames *all);
 
-/* Queues a change of the inode. list_remove takes it out again. */
+/* Queues a change of the inode as a possible end of a rename. To dequeue it, call list_remove on
+ * e->link. */
 void renames_add(struct core *core, struct rename_end *e, struct inode *inode, enum change change);
 
-/* Returns the other end of the rename that the oldest change is one of, or NULL. */
+/* Returns the queued change that forms a rename together with e, or NULL. e must be the oldest
+ * queued change. */
 struct rename_end *renames_find_other(const struct core *core, const struct rename_end *e);
 
-/* Returns the monotonic time until which the oldest change is to wait for its other end, or 0 if it need not. */
+/* Returns the monotonic time until which e, the oldest queued change, should wait for the other end
+ * of a possible rename. Returns 0 if it need not wait. */
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e);
 
-/* True: the oldest change waits once more, for the evidence of a save with a backup (backups.h). */
+/* Returns true if e, the oldest queued change, should wait once more for evidence that the file was
+ * saved with a backup (backups.h). */
 bool renames_await_backup(struct core *core, struct rename_end *e);
 
-/* Whether a mount can rename it: it is a persistent file. */
+/* Returns true if the inode is a persistent regular file, which a mount can rename. */
 bool renames_is_plain_file(const struct inode *inode);
-/* Compares the bytes of two files, or their lengths unless both values are cached. */
+/* Returns true if the two files have the same bytes. Unless both values are cached, it compares
+ * only their lengths. */
 bool renames_has_same_bytes(const struct inode *a, const struct inode *b);
 
-/* Whether the file's present bytes came by a rename, of whatever. */
+/* Returns true if the file got its current contents by a rename, even if the source of the rename
+ * is unknown. */
 bool renames_is_moved_in(const struct inode *inode);
 
 #endif
