@@ -16,10 +16,11 @@
 
 #define STOPPING (BIT(SIGSTOP) | BIT(SIGTSTP) | BIT(SIGTTIN) | BIT(SIGTTOU))
 
-/* Without a handler these do not end a process; see signal(7). */
+/* The signals that do not terminate a process that has no handler for them; see signal(7). */
 #define HARMLESS (BIT(SIGCHLD) | BIT(SIGCONT) | BIT(SIGURG) | BIT(SIGWINCH) | STOPPING)
 
-/* With a handler these do not want to end a system call: shells have one for SIGCHLD, Go for SIGURG. */
+/* The signals that are not meant to interrupt a system call, even if the process has a handler for
+ * them. For example, shells handle SIGCHLD, and the Go runtime handles SIGURG. */
 #define QUIET                                                                                      \
     (BIT(SIGCHLD) | BIT(SIGCONT) | BIT(SIGURG) | BIT(SIGWINCH) | BIT(SIGPROF) | BIT(SIGVTALRM))
 
@@ -28,8 +29,8 @@ struct signals {
     uint64_t blocked;
     uint64_t ignored;
     uint64_t caught;
-    bool is_complete; /* SigCgt, the last of these lines, was read to its end */
-    bool is_traced;   /* a debugger decides what becomes of them, SIGKILL apart */
+    bool is_complete; /* the SigCgt line, which is the last signal mask, was read to its end */
+    bool is_traced;   /* a debugger decides what happens to every signal except SIGKILL */
 };
 
 static void read_line(struct signals *s, const char *line)
@@ -63,7 +64,9 @@ enum caller caller_read(const char *status)
         return CALLER_ASKS;
     }
     uint64_t coming = s.pending & ~s.blocked & ~s.ignored;
-    /* The kernel gives SIGKILL to each thread of a process that a signal ends, but if that dumps core. */
+    /* When a signal terminates a process, the kernel makes SIGKILL pending for each of its threads.
+     * It does not do so for a signal that dumps core, so also check for fatal signals that have no
+     * handler. */
     if ((s.pending & BIT(SIGKILL)) || (!s.is_traced && (coming & ~s.caught & ~HARMLESS))) {
         return CALLER_DIES;
     }
@@ -80,12 +83,12 @@ enum caller caller_look(pid_t thread)
                                                                   : CALLER_ASKS;
 }
 
-/* ---- what it does with what it has looked up ------------------------------------------------------------ */
+/* ---- the caller's system call ---------------------------------------------------------------- */
 
 enum { NO_FLAGS = -1 };
 
-/* Calls that do not keep what they look up, or keep it open for reading and writing; and which argument has open(2)'s
- * flags. */
+/* The system calls that either keep no reference to the path that they look up, or open it for
+ * ordinary I/O. flags_arg is the index of the argument that holds the open(2) flags. */
 static const struct reading {
     long number;
     int flags_arg;
@@ -128,7 +131,8 @@ bool caller_get_syscall(pid_t thread, char *text, size_t size)
 {
     enum { WAIT_US_MIN = 50, WAIT_US_MAX = 30000 };
     bool is_read = process_read(thread, "syscall", text, size);
-    /* The daemon may have preempted the caller before it could sleep, and then the kernel does not show its call. */
+    /* The daemon may have preempted the caller before the caller could go to sleep. The kernel then
+     * shows "running" instead of the system call, so retry with backoff. */
     for (useconds_t us = WAIT_US_MIN;
          is_read && strncmp(text, "running", 7) == 0 && us < WAIT_US_MAX; us *= 2) {
         usleep(us);

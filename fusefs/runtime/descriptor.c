@@ -11,12 +11,14 @@
 #include "common/process.h"
 #include "fusefs/runtime/caller.h"
 
-/* Descriptors of a process that are searched for a reader's offset, which is rarely needed. */
+/* The maximum number of a process's descriptors that are searched for a reader's offset. The search
+ * is rarely needed. */
 enum { SEARCHED_MAX = 4096 };
 
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
 
-/* The system calls whose first argument is the descriptor: which one is the offset, if any, and whether they read. */
+/* The system calls whose first argument is a descriptor. offset_arg is the index of the offset
+ * argument, if there is one, and is_asking marks the calls that read no data. */
 static const struct call {
     long number;
     int offset_arg;
@@ -27,10 +29,11 @@ static const struct call {
     { SYS_newfstatat, NO_ARG, true }, { SYS_statx, NO_ARG, true },
 };
 
-/* No file has this number. */
+/* Makes offset_of accept any file. No real file has this inode number. */
 #define ANY_FILE UINT64_MAX
 
-/* Returns the offset of this descriptor, if it is one of the file. */
+/* Returns the file offset of the thread's descriptor fd, or NOT_OPEN if fd does not refer to the
+ * file `st_ino` or cannot be inspected. */
 static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
 {
     char file[32];
@@ -46,7 +49,8 @@ static int64_t offset_of(pid_t thread, int fd, uint64_t st_ino)
     return is_it ? pos : NOT_OPEN;
 }
 
-/* By the system call that the thread is in. */
+/* Describes the descriptor that the thread's current system call uses. The resulting offset is
+ * NOT_OPEN unless that descriptor refers to the file `st_ino`. */
 static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
 {
     struct descriptor d = { .offset = NOT_OPEN };
@@ -74,7 +78,7 @@ static struct descriptor find_by_call(pid_t thread, uint64_t st_ino)
 struct search {
     pid_t thread;
     uint64_t st_ino;
-    int64_t offset; /* in the descriptor that was found */
+    int64_t offset; /* the offset of the last matching descriptor, or NOT_OPEN */
 };
 
 static bool note_offset(void *arg, int fd, const char *target)
@@ -96,16 +100,17 @@ struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_b
     return d;
 }
 
-/* ---- is a close the last? ---------------------------------------------------------------------------------------------- */
+/* ---- searching for other writers of a file --------------------------------------------------- */
 
-/* Limits of one search: of a process's descriptors, and of the open files that are inspected in all. */
+/* Limits on one search for a writer: DESCRIPTORS_MAX descriptors in each process, and INSPECTED_MAX
+ * inspected files in total. */
 enum { DESCRIPTORS_MAX = 1024, INSPECTED_MAX = 128 };
 
 struct writer_search {
     uint64_t st_inos[2];
-    pid_t process; /* that is being searched */
+    pid_t process; /* the process that is being searched */
     int inspected;
-    int found; /* the result so far */
+    int found; /* the result of descriptor_has_writer so far */
 };
 
 static bool note_writer(void *arg, int fd, const char *target)
@@ -122,7 +127,7 @@ static bool note_writer(void *arg, int fd, const char *target)
         return false;
     }
     if (!process_read(s->process, file, text, sizeof(text))) {
-        return true; /* closed meanwhile */
+        return true; /* the descriptor has been closed in the meantime */
     }
     const char *flags = strstr(text, "\nflags:");
     const char *ino = strstr(text, "\nino:");

@@ -3,25 +3,30 @@
 #define FUSEFS_RUNTIME_DESCRIPTOR_H
 
 /*
- * What a process has open, and where it stands in a file. The kernel does not report
- * what is read through its page cache; proc(5) does, while the process waits for an answer. Any thread, without a lock.
+ * Finds out from proc(5) which files a process has open, and at which offsets. The kernel does not
+ * tell the daemon about reads that it serves from the page cache, but proc(5) shows the reader's
+ * offset while the process waits for a FUSE reply. Any thread may call these functions, without
+ * holding a lock.
  */
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 struct descriptor {
-    int64_t offset; /* -1: the file is not open there, or that cannot be seen from here */
-    bool is_asking; /* only for the size, by fstat or lseek: nothing is read yet */
-    bool is_pread;  /* the call names its offset */
+    int64_t offset; /* -1 if the process does not have the file open, or cannot be inspected */
+    bool is_asking; /* the system call is fstat or lseek, which needs the size and reads nothing */
+    bool is_pread;  /* the system call passes an explicit offset, as pread does */
 };
 
-/* Returns the descriptor of the file with this st_ino that the thread's system call is about, or else the one that its process
- * has opened last. is_asked_by_it: the kernel says that the call is about such a one; it may show an older number still. */
+/* Describes the descriptor for the file `st_ino` that the thread's current system call uses, or
+ * else the last descriptor for that file that is found in the thread's process. Pass is_asked_by_it
+ * if the kernel has said that the call uses a descriptor for this file. The inode number of that
+ * descriptor is then not compared, because proc(5) may still show an older number. */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
-/* Returns whether the thread's process or a child of it has a file with one of these inode numbers open for writing: 1, 0, or -1
- * if that cannot be seen or would take long to find out. */
+/* Checks whether the thread's process, or one of its children, has a file with either inode number
+ * open for writing. Returns 1 if so, 0 if not, and -1 if the processes cannot be inspected or the
+ * search would take too long. */
 int descriptor_has_writer(pid_t thread, uint64_t st_ino, uint64_t former_st_ino);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Between the core and client/zkc: requests go out, and answers, watches and states come back as events. */
+/* Connects the mount's core to the ZooKeeper client in client/zkc. It sends the core's requests,
+ * and turns replies, watch events and session state changes into events for the core. */
 #include <pthread.h>
 
 #include "common/list.h"
@@ -12,9 +13,10 @@
 #include "client/security.h"
 #include "client/libzookeeper/transport.h"
 
-/* ---- events ------------------------------------------------------------------------------------------------------------ */
+/* ---- events ---------------------------------------------------------------------------------- */
 
-/* Takes the step of an event that may depend on whom the servers take us for. */
+/* Runs a step of the core for an event whose handling may depend on the identity with which the
+ * mount is logged in to the servers. */
 static void step_with_identity(struct fusefs *fs, struct mount_event ev)
 {
     struct identity identity;
@@ -93,7 +95,7 @@ struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
     return (struct zkc_callbacks){ on_watch, on_state, on_child, on_learned, fs };
 }
 
-/* ---- requests ------------------------------------------------------------------------------------------------------------ */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static void send_request(struct zkc *z, struct zk_request *a)
 {
@@ -159,8 +161,9 @@ int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *optio
     return disk_cache_new(options, fs->zkc, &callbacks, &fs->cache);
 }
 
-/* One thread at a time sends, which keeps the order. It also sends what other steps ask for meanwhile, those among them that take
- * an answer which zkc gives at once. */
+/* Only one thread sends at a time, which keeps the requests in order. That thread also sends the
+ * requests that other steps queue in the meantime, including the steps that it runs itself when zkc
+ * completes a request immediately. */
 void ensemble_send(struct fusefs *fs)
 {
     struct list zk_requests;

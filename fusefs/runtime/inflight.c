@@ -65,7 +65,7 @@ void inflight_fini(struct inflight *f)
     htable_fini(&f->by_req);
 }
 
-/* ---- saving ------------------------------------------------------------------------------------------------------------ */
+/* ---- saving ---------------------------------------------------------------------------------- */
 
 static void save_mark(struct record_log *log, enum record_type type, uint64_t unique)
 {
@@ -88,11 +88,13 @@ static void save_request(struct record_log *log, const struct inflight_request *
     }
 }
 
-/* In the log, the replies to a listing would take more room than its inodes. They share one buffer instead, which is free once
- * all earlier replies are sent. The kernel refuses a second reply to those, whatever its bytes. */
+/* Returns true if a READDIR or READDIRPLUS reply can be saved in the journal's shared entries
+ * buffer. In the log, the replies for a directory would take more space than its inodes. The buffer
+ * is free once all earlier replies have been sent. If a successor resends an earlier reply with the
+ * wrong bytes, no harm is done, because the kernel rejects a second reply to a request. */
 static bool may_use_entries(struct inflight *f, uint32_t opcode, const struct wire_reply *reply)
 {
-    bool is_free = atomic_load(&f->unsent) == 1; /* the one is this reply */
+    bool is_free = atomic_load(&f->unsent) == 1; /* only this reply is unsent */
     return (opcode == FUSE_READDIRPLUS || opcode == FUSE_READDIR) && is_free && reply->len > 0 &&
            reply->len <= JOURNAL_ENTRIES_BYTES;
 }
@@ -187,7 +189,8 @@ static void save_action(struct inflight *f, struct journal *j, const struct op *
         inflight_remove(f, q);
     } else if (m->number) {
         q->has_succeeded = true;
-        save_mark(log, RECORD_REPLY, inflight_header(q)->unique); /* no error, no body */
+        /* An empty record stands for a successful reply without a body. */
+        save_mark(log, RECORD_REPLY, inflight_header(q)->unique);
     } else if (!q->is_begun) {
         q->is_begun = true;
         f->begun++;
@@ -218,7 +221,7 @@ void inflight_save_step(struct inflight *f, struct journal *j, const struct op *
     }
 }
 
-/* ---- loading ----------------------------------------------------------------------------------------------------------- */
+/* ---- loading --------------------------------------------------------------------------------- */
 
 static struct inflight_request *find_loaded(const struct htable *loaded, uint64_t unique)
 {
@@ -226,7 +229,8 @@ static struct inflight_request *find_loaded(const struct htable *loaded, uint64_
     return l ? list_entry(l, struct inflight_request, by_key) : NULL;
 }
 
-/* Ids are even, but for those of FUSE_INTERRUPT. */
+/* Adds a request from the journal, unless it is incomplete or already loaded. It also skips
+ * FUSE_INTERRUPT requests, which are the only requests with odd ids. */
 static void load_request(struct inflight *f, struct htable *loaded, const void *bytes, size_t len)
 {
     struct fuse_in_header header = { .len = 0 };
@@ -271,7 +275,8 @@ static void load_record(struct inflight *f, const struct journal *j, struct htab
     }
 }
 
-/* Insertion from the end: the log is nearly in order. */
+/* Sorts the requests by their unique ids. An insertion sort suits this, because the log is almost
+ * in order already. */
 static void sort_by_arrival(struct list *all)
 {
     list_for_each_safe (l, next, all) {
@@ -301,7 +306,8 @@ void inflight_load(struct inflight *f, struct journal *j, int fd)
     }
     htable_fini(&loaded);
     for (int i = 0; i < JOURNAL_SLOTS; i++) {
-        /* The log has it from now on, if it is still to be run. */
+        /* Mark a FORGET in this slot as processed, so that it is never run twice. If it still has
+         * to run, it will be saved in the log from now on. */
         const struct fuse_in_header *header = journal_slot(j, i);
         f->forgotten[i] = is_forget(header) ? header->unique : 0;
     }

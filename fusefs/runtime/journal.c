@@ -14,20 +14,22 @@
 
 #define MAGIC "zkfs-tko"
 
-/* Offsets are multiples of every page size. */
+/* Offsets in the memfd are multiples of UNIT_BYTES, so that they are aligned for every page
+ * size. */
 enum {
     UNIT_BYTES = 64 << 10,
     SLOT_BYTES = (1 << 20) + UNIT_BYTES,
     LOG_OFFSET = UNIT_BYTES + JOURNAL_SLOTS * SLOT_BYTES,
-    SLACK_BYTES = 256 << 10, /* that the log grows by, at least, between compactions */
-    INODE_BYTES = 256,       /* between two and three records of an inode */
+    SLACK_BYTES = 256 << 10, /* the minimum growth of the log between compactions */
+    INODE_BYTES = 256,       /* about two to three times the size of an inode's record */
     RETRY_MS = 1000,
 };
 
 _Static_assert(sizeof(struct journal_header) + JOURNAL_ENTRIES_BYTES <= UNIT_BYTES, "both fit");
 _Static_assert((int)SESSION_REQUEST_BYTES_MAX <= (int)SLOT_BYTES, "a request fits");
 
-/* Exceeding RLIMIT_FSIZE would raise SIGXFSZ. 0 or -errno. */
+/* Resizes the file, and returns 0 or -errno. It checks RLIMIT_FSIZE first, because exceeding that
+ * limit would raise SIGXFSZ. */
 static int set_file_size(int fd, size_t size)
 {
     struct rlimit limit;
@@ -37,7 +39,9 @@ static int set_file_size(int fd, size_t size)
     return ftruncate(fd, (off_t)size) == 0 ? 0 : -errno;
 }
 
-/* The session's password is in it, so core dumps and forked helpers do not get it. NULL with errno. */
+/* Maps part of the journal, or anonymous memory if fd is negative. The journal contains the
+ * session's password, so the mapping is excluded from core dumps and forked helpers. Returns NULL
+ * and sets errno on failure. */
 static void *map(int fd, size_t offset, size_t len)
 {
     int flags = fd < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED;
@@ -50,8 +54,10 @@ static void *map(int fd, size_t offset, size_t len)
     return at;
 }
 
-/* The kernel serves no page fault in the read of a killed process, and fails that request with EIO. So the start of each slot is
- * faulted in here. Whole slots would cost each mount 4 MB. NULL with errno. */
+/* Maps the journal's header and request buffers, and faults in the start of each buffer. If the
+ * daemon is killed while it reads a request, the kernel handles no page fault for that read, and
+ * would fail the request with EIO. Faulting in the whole buffers would cost each mount 4 MB.
+ * Returns NULL and sets errno on failure. */
 static struct journal_header *map_header_and_slots(int fd)
 {
     enum { PAGE_BYTES_MIN = 4096 };
@@ -85,7 +91,7 @@ static bool grow(struct record_log *log, size_t cap)
     return resize(list_entry(log, struct journal, log), cap + cap / 4);
 }
 
-/* ---- life -------------------------------------------------------------------------------------------------------------- */
+/* ---- creating, opening and reading a journal ------------------------------------------------- */
 
 int journal_create(struct journal *j)
 {
@@ -155,7 +161,7 @@ int journal_read_header(int fd, struct journal_header *out)
     return is_known ? 0 : -EPROTO;
 }
 
-/* Whether the file has these bytes at that offset of the log. */
+/* Returns true if the journal in fd contains these bytes at the given offset of its log. */
 static bool has_bytes(int fd, size_t offset, const uint8_t *bytes, size_t len)
 {
     uint8_t part[UNIT_BYTES];
@@ -169,7 +175,9 @@ static bool has_bytes(int fd, size_t offset, const uint8_t *bytes, size_t len)
     return true;
 }
 
-/* Only a compaction overwrites records. It may return to the same start, so the bytes are compared as well as the range. */
+/* Makes one attempt to copy the committed records, and returns -EAGAIN if a compaction interfered.
+ * Only a compaction overwrites records. It can leave the start offset unchanged, so this function
+ * compares the bytes as well as the range. */
 static int read_log_once(int fd, const struct journal_header *header, struct buf *out)
 {
     uint64_t range = atomic_load(&header->range);
@@ -221,9 +229,10 @@ void *journal_entries(const struct journal *j)
     return (char *)j->header + UNIT_BYTES - JOURNAL_ENTRIES_BYTES;
 }
 
-/* ---- transactions ------------------------------------------------------------------------------------------------------ */
+/* ---- transactions ---------------------------------------------------------------------------- */
 
-/* A compaction still copies at most a constant factor of what was appended or freed. */
+/* The limit drops in proportion to the freed bytes. The amount that a compaction copies therefore
+ * stays within a constant factor of what was appended or freed. */
 void journal_note_freed(struct journal *j, size_t bytes)
 {
     if (j->limit > 0) {
@@ -238,7 +247,8 @@ bool journal_wants_whole(const struct journal *j, int64_t now_ms)
 
 bool journal_wants_copy(const struct journal *j, size_t inodes)
 {
-    /* While a walk adds inodes the log grows with the state, and a copy would free little. */
+    /* While a directory walk adds inodes, the log grows only because the state does, so a new copy
+     * would free little space. */
     bool has_grown = j->log.len >= j->limit && j->log.len - j->start >= inodes * INODE_BYTES;
     return !j->log.has_failed && j->copy_start == 0 && j->limit > 0 && has_grown;
 }
@@ -264,12 +274,15 @@ static void publish(struct journal *j)
                           memory_order_release);
 }
 
-/* Moves the whole state to the start of the log, unless the two copies would overlap, and frees what the log will not need. */
+/* Moves the current state to the start of the log, unless the source and the destination would
+ * overlap. It then sets the next compaction limit, and shrinks the log if it is much larger than
+ * needed. */
 static void compact(struct journal *j)
 {
     size_t size = j->log.len - j->start;
     if (size <= j->start) {
-        atomic_signal_fence(memory_order_seq_cst); /* the old records are unused by now */
+        /* Do not overwrite the old records before the new range has been published. */
+        atomic_signal_fence(memory_order_seq_cst);
         memcpy(j->log.bytes, j->log.bytes + j->start, size);
         j->start = 0;
         j->log.len = size;

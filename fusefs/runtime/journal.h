@@ -3,9 +3,10 @@
 #define FUSEFS_RUNTIME_JOURNAL_H
 
 /*
- * The memfd that holds the takeover state (docs/dev/takeover.md): a header, a reply buffer, the workers' request buffers, and the
- * log of records. A transaction is committed by one atomic store, so the process may be killed at any instruction. The caller
- * holds the mount's lock for transactions.
+ * The journal is a memfd that holds the state which a successor daemon needs to take over the mount
+ * (docs/dev/takeover.md). It contains a header, a reply buffer, one request buffer (slot) for each
+ * FUSE worker, and a log of records. A single atomic store commits a transaction, so the daemon may
+ * be killed at any instruction. The caller must hold the mount's lock during a transaction.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -19,55 +20,76 @@ enum { JOURNAL_SLOTS = 4, JOURNAL_HELPERS = 8, JOURNAL_ENTRIES_BYTES = 32 << 10 
 
 struct journal_header {
     char magic[8];
-    uint32_t version;       /* RECORD_VERSION */
-    uint32_t init_len;      /* 0: the kernel's FUSE_INIT has not been answered yet */
-    _Atomic uint64_t range; /* of the committed records: start << 32 | end; 0: there is no state */
+    uint32_t version;  /* RECORD_VERSION */
+    uint32_t init_len; /* the length of `init`; 0 until the daemon has replied to FUSE_INIT */
+    /* The range of the committed records in the log, as start << 32 | end. It is 0 if no state is
+     * saved. */
+    _Atomic uint64_t range;
     uint64_t seed;
-    uint64_t pid_namespace;           /* its inode number */
-    uint32_t uses_page_cache;         /* as negotiated */
-    uint32_t next_helper;             /* index of the oldest of the next */
-    int32_t helpers[JOURNAL_HELPERS]; /* process ids of the last event helpers; 0: none */
+    uint64_t pid_namespace;   /* the inode number of the daemon's PID namespace */
+    uint32_t uses_page_cache; /* the read mode that was chosen at FUSE_INIT */
+    /* Counts the event helpers. Modulo JOURNAL_HELPERS, it indexes the entry of `helpers` to
+     * overwrite next. */
+    uint32_t next_helper;
+    int32_t helpers[JOURNAL_HELPERS]; /* pids of the latest event helpers; 0 if unused */
     uint8_t init[256];
-    char fixed_options[2048]; /* those that cannot change */
+    char fixed_options[2048]; /* the mount options that a takeover cannot change */
     char ensemble[8192];
 };
 
 struct journal {
     struct record_log log;
-    int fd; /* -1: nothing is saved */
+    int fd; /* the memfd, or -1 if no state is saved */
     struct journal_header *header;
-    size_t start;      /* of the records that count, in log */
-    size_t limit;      /* the length of log at which it is compacted; 0: at once, as a whole */
-    size_t copy_start; /* of the copy of the state that is being appended; 0: there is none */
-    int64_t failed_ms; /* monotonic time of the last transaction that did not fit; 0: none since */
+    size_t start; /* the offset in `log` of the first record that is still valid */
+    /* The length of `log` at which compaction is due. If it is 0, the next transaction must write
+     * the whole state. */
+    size_t limit;
+    /* The offset in `log` of the copy of the state that is being appended, or 0 if no copy is in
+     * progress. */
+    size_t copy_start;
+    /* The monotonic time of the last transaction that did not fit, or 0 if the last transaction
+     * succeeded. */
+    int64_t failed_ms;
 };
 
-/* Creates an empty journal. If there can be no memfd, that is logged, and the journal has only its slots. 0 or -errno. */
+/* Creates an empty journal. If the memfd cannot be created, this logs a warning, and the journal
+ * provides its request buffers but saves nothing. Returns 0 or -errno. */
 int journal_create(struct journal *j);
-/* Maps a predecessor's journal, and takes the descriptor. 0 or -errno. */
+/* Maps the journal of the previous daemon, and takes ownership of the descriptor. Returns 0 or
+ * -errno. */
 int journal_open(struct journal *j, int take_fd);
 void journal_close(struct journal *j);
 
-/* Copies the header of a journal. 0, -EPROTO if it has another format, or -errno. */
+/* Reads the header of the journal in fd. Returns 0, -EPROTO if the journal has a different format,
+ * or another -errno. */
 int journal_read_header(int fd, struct journal_header *out);
-/* Copies the committed records into an empty buffer, while their daemon may be appending and compacting. 0 or -errno. */
+/* Copies the journal's committed records into `out`, which must be empty. This is safe while the
+ * daemon that owns the journal is appending and compacting. Returns 0 or -errno. */
 int journal_read_log(int fd, struct buf *out);
 
-/* Returns one of the request buffers, of SESSION_REQUEST_BYTES_MAX. */
+/* Returns the request buffer with the index `slot`, which has room for SESSION_REQUEST_BYTES_MAX
+ * bytes. */
 void *journal_slot(const struct journal *j, int slot);
-/* Returns the buffer for the last reply with directory entries, of JOURNAL_ENTRIES_BYTES. */
+/* Returns the buffer that holds the last reply with directory entries. Its size is
+ * JOURNAL_ENTRIES_BYTES. */
 void *journal_entries(const struct journal *j);
 
-/* Brings the next compaction forward, because about that many bytes of the log are obsolete. */
+/* Records that about `bytes` bytes of the log have become obsolete, so that the next compaction
+ * happens sooner. */
 void journal_note_freed(struct journal *j, size_t bytes);
-/* Whether the next transaction has to hold the whole state: the first, and one after a failure. */
+/* Returns true if the next transaction must contain the whole state. That applies to the first
+ * transaction, and to a retry after a transaction did not fit. */
 bool journal_wants_whole(const struct journal *j, int64_t now_ms);
-/* Whether the log has grown so much that a state with so many inodes should be copied. */
+/* Returns true if the log has grown enough, relative to the number of inodes, that it should be
+ * compacted by writing a new copy of the state. */
 bool journal_wants_copy(const struct journal *j, size_t inodes);
-/* A copy is appended between these two, in many transactions. At its end it replaces all earlier records. */
+/* These two functions begin and end a new copy of the state, which is appended over many
+ * transactions. When the copy ends, it replaces all earlier records. */
 void journal_begin_copy(struct journal *j);
 void journal_end_copy(struct journal *j);
-/* A transaction is what is appended to j->log between these two. A whole one replaces all earlier ones. */
+/* These two functions begin and commit a transaction, which consists of everything that is appended
+ * to j->log between the calls. If is_whole is set, the transaction replaces all earlier records. */
 void journal_begin(struct journal *j, bool is_whole);
 void journal_commit(struct journal *j, bool is_whole, int64_t now_ms);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Between libfuse and the core: each operation of the kernel is a step, and moves answer it or tell the kernel of changes. */
+/* Connects libfuse to the mount's core. Each FUSE request becomes one step of the core, and this
+ * file executes the actions that reply to requests or notify the kernel of changes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -15,9 +16,10 @@
 #include "fusefs/runtime/wire_reply.h"
 #include "client/zkc/zkc.h"
 
-/* ---- operations -------------------------------------------------------------------------------------------------------- */
+/* ---- operations ------------------------------------------------------------------------------ */
 
-/* fi: the open file that it is about, or NULL. */
+/* Runs a step of the core for one FUSE request. fi is the open file that the request refers to, or
+ * NULL. */
 static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
 {
     struct fusefs *fs = fuse_req_userdata(req);
@@ -35,10 +37,11 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_OP, .op = op });
 }
 
-/* Passes the arguments on under the names that struct op has for them. */
+/* Runs a step for a FUSE request. The variable arguments are designated initializers for struct
+ * op. */
 #define STEP(op_kind, fi, ...) step(req, &(struct op){ .kind = (op_kind), __VA_ARGS__ }, fi)
 
-/* libfuse gives the operations more arguments than the core has a use for. */
+/* libfuse passes some arguments to these callbacks that the core does not need. */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 /* NOLINTBEGIN(misc-unused-parameters) */
@@ -282,7 +285,7 @@ void kernel_fill_ops(struct fuse_lowlevel_ops *ops)
     };
 }
 
-/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+/* ---- signals --------------------------------------------------------------------------------- */
 
 struct signalled {
     struct fusefs *fs;
@@ -298,7 +301,9 @@ static void on_signalled(void *arg, bool is_due)
     free(s);
 }
 
-/* libfuse calls this with a lock of the request, and from kernel_listen if the signal came first: so the keeper takes the step. */
+/* Handles FUSE_INTERRUPT. libfuse calls this while it holds the request's lock, and calls it from
+ * within kernel_listen if the signal has already arrived. The step therefore cannot run here, and
+ * is left to zkc's timer thread. */
 static void on_interrupt(fuse_req_t req, void *id)
 {
     struct signalled *s = xmalloc(sizeof(*s));
@@ -311,7 +316,7 @@ void kernel_listen(fuse_req_t req, uint64_t id)
     fuse_req_interrupt_func(req, on_interrupt, (void *)(uintptr_t)id);
 }
 
-/* ---- moves ------------------------------------------------------------------------------------------------------------- */
+/* ---- replies and notifications --------------------------------------------------------------- */
 
 static int invalidate_inode(struct fusefs *fs, uint64_t ino, bool invalidates_pages)
 {
@@ -322,7 +327,8 @@ static int invalidate_inode(struct fusefs *fs, uint64_t ino, bool invalidates_pa
     return err;
 }
 
-/* Before it is mounted the kernel has nothing to be dropped. */
+/* Sends a notification that updates or invalidates the kernel's caches. Before the file system is
+ * mounted, the kernel has cached nothing, and this returns -ENOENT. */
 static int notify(struct fusefs *fs, const struct action *m)
 {
     if (!fs->se) {

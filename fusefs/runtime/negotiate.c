@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* FUSE_INIT: the capabilities that the mount asks of the kernel. */
+/* Handles FUSE_INIT, in which the mount chooses the capabilities that it requests from the
+ * kernel. */
 #include <fuse_lowlevel.h>
 
 #include "common/log.h"
@@ -7,7 +8,8 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/visibility.h"
 
-/* With libfuse before 3.17, session_io.c sets these. */
+/* libfuse before 3.17 lacks these capability flags, so session_io.c sets them in the FUSE_INIT
+ * reply instead. */
 #ifndef FUSE_CAP_HANDLE_KILLPRIV_V2
 #define FUSE_CAP_HANDLE_KILLPRIV_V2 0
 #endif
@@ -75,9 +77,11 @@ void negotiate_init(void *userdata, struct fuse_conn_info *conn)
     if (conn->max_write > SESSION_WRITE_BYTES_MAX) {
         conn->max_write = SESSION_WRITE_BYTES_MAX;
     }
-    /* Between two hosts a cached write would be a late one. */
+    /* Turn off the kernel's writeback cache, because it would delay writes that other hosts need to
+     * see. */
     conn->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;
-    /* KILLPRIV_V2: no file has privileges that a change would have to take from it, so the kernel need not ask. */
+    /* HANDLE_KILLPRIV_V2 is safe because no file on this mount carries privileges that a write
+     * would have to remove. With it, the kernel need not query for such privileges. */
     conn->want |=
         conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
                          FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_READ |

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The notifier threads, which take MOUNT_ON_NOTIFY. A notification can block on a FUSE request that waits for the daemon, so a
- * thread that serves requests must never send it.
+ * Runs the notifier threads, which invalidate the kernel's caches and raise inotify events by
+ * passing MOUNT_ON_NOTIFY to the core. Such a notification can block on a FUSE request that is
+ * waiting for the daemon, so a thread that serves requests must never send it.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -16,7 +17,7 @@
 #include "fusefs/events/event_helper.h"
 #include "fusefs/runtime/runtime.h"
 
-/* False: the thread is to end. */
+/* Waits until a notifier has work to do. Returns false if the thread should exit instead. */
 static bool wait_until_due(struct fusefs *fs, bool was_notifying)
 {
     pthread_mutex_lock(&fs->lock);
@@ -72,7 +73,7 @@ void notifier_stop(struct fusefs *fs)
     }
 }
 
-/* ---- the event helper -------------------------------------------------------------------------------------------------- */
+/* ---- the event helper ------------------------------------------------------------------------ */
 
 static bool may_revive_helper(struct fusefs *fs)
 {
@@ -92,8 +93,9 @@ static bool may_revive_helper(struct fusefs *fs)
     return r->count <= REVIVALS_MAX;
 }
 
-/* The helper has been killed. Until it is reaped nobody else can have its process id; from then on a stranger
- * may, whose requests must not be taken for events: so we forget it before. */
+/* Restarts the event helper after it has died. Once the old helper is reaped, an unrelated process
+ * can get its pid, and that process's requests must not be mistaken for the helper's. The pid is
+ * therefore cleared first. */
 static int revive_helper(struct fusefs *fs)
 {
     log_warn("notify", "the event helper exited; restarting it pid=%d",
@@ -123,7 +125,8 @@ int notifier_raise(struct fusefs *fs, const struct action *m)
     int err = call_helper(fs, m);
     if (err == -EPIPE && !atomic_load(&fs->stopping) && may_revive_helper(fs)) {
         err = revive_helper(fs);
-        /* Made twice, if it died behind it, an event does no harm; left out it would. */
+        /* Retry the event. If the old helper raised it just before dying, it is raised twice, which
+         * is harmless, whereas a lost event is not. */
         err = err ? err : call_helper(fs, m);
     }
     return err;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the core's process queries against proc(5). A query can block on the process. */
+/* Answers the core's queries about processes by reading proc(5). A query can block on the process
+ * that it inspects. */
 #include "common/process.h"
 #include "fusefs/core/compat/names.h"
 #include "fusefs/core/mount.h"
@@ -56,8 +57,8 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
 
 void proc_query_run(struct fusefs *fs, struct proc_query *p)
 {
-    worker_pool_begin_blocking(
-        &fs->pool); /* the process that it waits for may be waiting for the mount */
+    /* The query can block on a process that is itself waiting for this mount. */
+    worker_pool_begin_blocking(&fs->pool);
     p->found = find(fs, p);
     worker_pool_end_blocking(&fs->pool);
 }

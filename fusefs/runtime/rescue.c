@@ -27,7 +27,7 @@ static int write_all(int fd, const char *bytes, size_t len)
 
 struct rescue {
     char folder[32];
-    int count; /* of files so far */
+    int count; /* the number of files handled so far */
 };
 
 static void rescue_file(void *arg, const char *path, const char *bytes, size_t len)

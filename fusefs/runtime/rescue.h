@@ -3,12 +3,14 @@
 #define FUSEFS_RUNTIME_RESCUE_H
 
 /*
- * What the ensemble has not taken before the mount ended: the bytes go to files in a new folder, /var/tmp/zkfs-XXXXXX,
- * which only this user can read, and the log says which file was where.
+ * Saves the data that could not be stored in ZooKeeper before the mount ended. Each file is written
+ * to a new directory, /var/tmp/zkfs-XXXXXX, which only the daemon's user can read. The log records
+ * the original path and the saved copy of each file.
  */
 struct core;
 
-/* Writes all scratch files that are left. No other thread is at work any more. */
+/* Saves a local copy of every file that still has unstored data. Call it after all other threads
+ * have stopped. */
 void rescue_files(const struct core *core);
 
 #endif

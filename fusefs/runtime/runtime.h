@@ -3,15 +3,16 @@
 #define FUSEFS_RUNTIME_RUNTIME_H
 
 /*
- * The I/O layer around the mount's pure core (fusefs/core/mount.h). It turns input into events, runs one step of the core
- * under the only lock, and executes the resulting actions after releasing it. It makes no file system decisions.
- * Private to this directory and fusefs.c.
+ * Declares the I/O layer around the mount's core, which is a pure state machine
+ * (fusefs/core/mount.h). The layer turns each input into an event, runs one step of the core under
+ * the mount's only lock, and executes the resulting actions after releasing the lock. It makes no
+ * file system decisions. This header is private to this directory and fusefs.c.
  *
- *      thread          events                                                file
- *      FUSE workers    FUSE requests; they never block on the ensemble       kernel.c
- *      zkc I/O         replies, watch events, session state                  ensemble.c
- *      zkc timer       timers, request timeouts, signals                     ensemble.c
- *      two notifiers   kernel notifications, inotify events via the helper   notifier.c
+ *   thread          events                                                file
+ *   FUSE workers    FUSE requests; they never block on the ensemble       kernel.c
+ *   zkc I/O         replies, watch events, session state                  ensemble.c
+ *   zkc timer       timers, request timeouts, signals                     ensemble.c
+ *   two notifiers   kernel notifications, inotify events via the helper   notifier.c
  */
 #include <limits.h>
 #include <pthread.h>
@@ -42,8 +43,8 @@ enum { NOTIFIER_THREADS = 2 };
 
 /* Counts restarts of the event helper, to limit their rate. */
 struct revivals {
-    int64_t since_ms; /* monotonic */
-    int count;        /* since then */
+    int64_t since_ms; /* monotonic time at which the current interval began */
+    int count;        /* restarts attempted since since_ms */
 };
 
 struct fusefs {
@@ -51,18 +52,23 @@ struct fusefs {
     char host[HOST_NAME_MAX + 1];
 
     pthread_mutex_t lock;
-    struct core *core;          /* by lock */
-    atomic_uint_fast64_t steps; /* taken so far */
-    /* by lock: struct zk_request, of all steps in their order, not sent yet */
+    struct core *core;          /* protected by lock */
+    atomic_uint_fast64_t steps; /* the number of steps that the core has taken */
+    /* The unsent ZooKeeper requests (struct zk_request) of all steps, in step order. Protected by
+     * lock. */
     struct list zk_requests;
-    bool is_sending;              /* by lock: a thread is sending them */
-    int64_t notify_ms;            /* by lock: mount_actions.notify_ms of the last step */
-    bool is_notifier_done;        /* by lock: the notifiers are to end */
-    bool is_notifier_held;        /* by lock: they begin no delivery */
-    int notifying;                /* by lock: threads that have begun one */
-    pthread_cond_t notifier_wake; /* one of those two has changed */
-    bool is_settled;              /* by lock: ACTION_DRAINED has come */
-    pthread_cond_t settled_wake;  /* ... just now */
+    bool is_sending; /* a thread is sending zk_requests; protected by lock */
+    /* The time at which a notifier next has work, from the last step's mount_actions.notify_ms.
+     * Protected by lock. */
+    int64_t notify_ms;
+    bool is_notifier_done; /* the notifier threads must exit; protected by lock */
+    bool is_notifier_held; /* the notifier threads are paused; protected by lock */
+    int notifying;         /* the number of busy notifier threads; protected by lock */
+    /* Signalled when a notifier thread may have work, may resume, or must exit. */
+    pthread_cond_t notifier_wake;
+    bool is_settled; /* the core has issued ACTION_DRAINED; protected by lock */
+    /* Signalled when is_settled is set, and when a new session is established. */
+    pthread_cond_t settled_wake;
 
     struct zkc_options zkc_options;
     struct zkc *zkc;
@@ -70,79 +76,101 @@ struct fusefs {
     struct fuse_session *se;  /* NULL until mounted */
     char *mountpoint;         /* owned */
     struct worker_pool pool;
-    sem_t receiving;           /* held by the one worker that reads the device, see serve.c */
+    sem_t receiving;           /* held by the worker that is reading /dev/fuse; see serve.c */
     bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */
     atomic_int negotiate_log_calls;
-    atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS]; /* see mount_time */
-    atomic_bool init_answered;                            /* see session_io.h */
+    /* Counters that advance before and after each invalidation of an inode; see struct
+     * mount_time. */
+    atomic_uint notifications[MOUNT_NOTIFICATION_COUNTS];
+    atomic_bool init_answered; /* The daemon has replied to FUSE_INIT; see session_io.h. */
 
     pthread_t notifiers[NOTIFIER_THREADS];
-    int notifier_count; /* that run */
+    int notifier_count; /* the number of running notifier threads */
     struct event_helper *helper;
-    atomic_int helper_pid;    /* 0: none; identifies its FUSE requests */
-    struct revivals revivals; /* of the notifier that calls the helper */
+    atomic_int helper_pid;    /* identifies the event helper's FUSE requests; 0 if there is none */
+    struct revivals revivals; /* used only by the notifier thread that is calling the helper */
 
     struct takeover_io takeover;
     void (*on_unmount)(void *arg, bool is_mounted); /* see fusefs_setup */
     void (*on_failure)(void *arg, int err);
     void *callback_arg;
 
-    int stop_fd;             /* eventfd, readable when serving is to end */
+    int stop_fd;             /* an eventfd that becomes readable when serving must stop */
     atomic_bool is_detached; /* the kernel has closed the connection */
     atomic_bool stopping;
 };
 
-/* step.c: fills in the time and the session's state, takes the step, and carries out its actions. Any thread, without the lock. */
+/* Runs one step of the core for the event, and executes the resulting actions. It first fills in
+ * the event's time and session state. Any thread may call it, without holding the lock. Defined in
+ * step.c. */
 void runtime_step(struct fusefs *fs, struct mount_event *ev);
 
-/* kernel.c: fills in libfuse's operations, each of which is a step. The session's userdata has to be the struct fusefs. */
+/* Fills in libfuse's table of operations with callbacks that each run a step of the core. The FUSE
+ * session's userdata must be the struct fusefs. Defined in kernel.c. */
 void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
-/* kernel.c: makes FUSE_INTERRUPT of the request a MOUNT_ON_SIGNAL with this id. Do not reply to it during the call. */
+/* Arranges for a FUSE_INTERRUPT of the request to reach the core as MOUNT_ON_SIGNAL with this id.
+ * No thread may reply to the request during this call. Defined in kernel.c. */
 void kernel_listen(fuse_req_t req, uint64_t id);
-/* kernel.c: executes a FUSE reply or notification. 0 or -errno. */
+/* Sends the FUSE reply or notification that the action describes. Returns 0 or -errno. Defined in
+ * kernel.c. */
 int kernel_carry_out(struct fusefs *fs, const struct action *m);
 
-/* ensemble.c: returns zkc's callbacks, each of which is a step. */
+/* Returns the callbacks through which the ZooKeeper client, zkc, passes its events to the mount.
+ * Defined in ensemble.c. */
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs);
-/* ensemble.c: creates the disk cache, if there is to be one. 0 or -errno. */
+/* Creates the disk cache, if the options call for one. Returns 0 or -errno. Defined in
+ * ensemble.c. */
 int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *options);
-/* ensemble.c: sends all ZooKeeper requests that wait, unless another thread is doing that. */
+/* Sends all queued ZooKeeper requests, unless another thread is already sending them. Defined in
+ * ensemble.c. */
 void ensemble_send(struct fusefs *fs);
 
-/* connect.c: returns the session's part of the options, which it borrows. */
+/* Returns the options for the ZooKeeper client, taken from the mount's options. The result borrows
+ * from *o. Defined in connect.c. */
 struct zkc_options connect_options_of(const struct fusefs_options *o);
-/* connect.c: sends a create that changes nothing, and fails with ZINVALIDACL if the servers reject acl=. */
+/* Tests the option acl= by sending a create request that changes nothing. The request fails with
+ * ZINVALIDACL if the servers reject the ACL. Defined in connect.c. */
 void connect_ask_acl(struct zkc *zkc, zkc_done_fn done, void *arg);
-/* connect.c: fusefs_connect for any session. */
+/* Waits until the given session can read the mount's root znode, and returns what fusefs_connect
+ * would. Defined in connect.c. */
 int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
 
-/* side_session.c: resumes the inherited session on a connection that sends only pings, because the core can take no event while it
- * is restored. NULL if the state is small. */
+/* Keeps the inherited ZooKeeper session alive on a temporary connection that sends only pings. This
+ * is needed because the core can handle no events while its state is being restored. Returns NULL
+ * if the state is small, or if there is no session to resume. Defined in side_session.c. */
 struct side_session *side_session_keep_alive(struct fusefs *fs);
-/* side_session.c: disconnects and frees it, and leaves the session open. NULL is fine. */
+/* Closes the temporary connection and frees s, but leaves the ZooKeeper session open. s may be
+ * NULL. Defined in side_session.c. */
 void side_session_leave(struct side_session *s);
 
-/* notifier.c: starts the threads; 0 or -errno. */
+/* Starts the notifier threads. Returns 0 or -errno. Defined in notifier.c. */
 int notifier_start(struct fusefs *fs);
-/* notifier.c: ends is_notifier_held, unless the daemon is leaving. */
+/* Lets the paused notifier threads run, unless the daemon is handing the mount over to a successor.
+ * Defined in notifier.c. */
 void notifier_release(struct fusefs *fs);
-/* notifier.c: stops them after their current notifications. */
+/* Stops the notifier threads, and waits for them to finish their current notifications. Defined in
+ * notifier.c. */
 void notifier_stop(struct fusefs *fs);
-/* notifier.c: carries out ACTION_RAISE. 0 or -errno, as event_helper_raise. */
+/* Executes ACTION_RAISE, which makes the event helper raise an inotify event. Returns 0 or -errno,
+ * as event_helper_raise does. Defined in notifier.c. */
 int notifier_raise(struct fusefs *fs, const struct action *m);
 
-/* negotiate.c: handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct fusefs. */
+/* Handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct
+ * fusefs. Defined in negotiate.c. */
 void negotiate_init(void *userdata, struct fuse_conn_info *conn);
-/* negotiate.c: logs the read mode and what is off, at the second call. FUSE_INIT makes one and the ready thread the other, in either
- * order: before the mount is ready, a daemon's log still goes to its caller and omits INFO. */
+/* Logs the read mode and any features that are unavailable. It is called once for FUSE_INIT and
+ * once when the mount is ready, in either order, and logs only on the second call. Before the mount
+ * is ready, the daemon's log still goes to the process that started it, and omits INFO messages.
+ * Defined in negotiate.c. */
 void negotiate_log(struct fusefs *fs);
-/* negotiate.c: whether shared mappings are to be allowed with direct I/O. */
+/* Returns true if the mount should allow shared mappings of files that use direct I/O. Defined in
+ * negotiate.c. */
 bool negotiate_maps_direct_files(const struct fusefs *fs);
 
-/* proc_query.c: fills in the answer of ACTION_PROC_QUERY. */
+/* Executes ACTION_PROC_QUERY, and stores the result in *p. Defined in proc_query.c. */
 void proc_query_run(struct fusefs *fs, struct proc_query *p);
 
-/* report.c: appends the text of a control file. */
+/* Appends the text of a control file to `out`. Defined in report.c. */
 void report_print(struct fusefs *fs, const struct report *report, struct buf *out);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The two connections that a successor makes before the mount's own: the trial, and the one that keeps the session alive. */
+/* Implements the two temporary ZooKeeper connections that a successor daemon makes before it opens
+ * the mount's own. The trial connection checks that the new options work. The keep-alive connection
+ * keeps the inherited session from expiring while the state is restored. */
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -12,7 +14,8 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/takeover_check.h"
 
-/* A smaller state is restored in a few milliseconds, which is less than another connection costs. */
+/* A state smaller than LARGE_STATE_BYTES needs no keep-alive connection. It is restored in a few
+ * milliseconds, which is less than the extra connection would take. */
 enum { LARGE_STATE_BYTES = 1 << 20, RENEWAL_WAIT_MS = 1000, RENEWAL_CHECK_MS = 2 };
 
 struct side_session {
@@ -66,20 +69,22 @@ static void free_session(struct side_session *s)
     free(s);
 }
 
-/* ---- the trial --------------------------------------------------------------------------------------------------------- */
+/* ---- the trial connection -------------------------------------------------------------------- */
 
-/* A request that changes nothing, and whose error shows whether the real one would be refused. */
+/* A probe request that changes nothing. Its error code shows whether the servers would refuse the
+ * corresponding real request. */
 struct question {
     struct list link;
-    int refusal;   /* that error */
-    int rc;        /* may be read once the session is closed */
-    char *meaning; /* owned */
+    int refusal;   /* the error code that means the real request would be refused */
+    int rc;        /* the probe's result; read it only after the session is closed */
+    char *meaning; /* owned; the message that explains a refusal to the user */
 };
 
 struct trial {
     struct zkc *zkc;
     struct list questions;
-    /* The login is known to differ. Otherwise a refusal may be one that the daemon has not noticed yet. */
+    /* True if the new login is known to differ from the running daemon's. If it is not, a refusal
+     * may also apply to the running daemon, which just has not noticed it yet. */
     bool has_other_login;
 };
 
@@ -98,7 +103,9 @@ static struct question *add_question(struct trial *t, int refusal, char *take_me
     return q;
 }
 
-/* A server checks the permission before the version, and undoes a multi whose last step fails. */
+/* Sends a request that tests whether the login has the given access to the path, without changing
+ * anything. This works because a server checks permissions before versions, and rolls back a multi
+ * whose last step fails. */
 static void ask_access(void *arg, enum mount_access access, const char *path)
 {
     enum { WRONG_VERSION = -2 };
@@ -132,7 +139,8 @@ static void ask_access(void *arg, enum mount_access access, const char *path)
     }
 }
 
-/* Frees the questions, and returns the meaning of the first that was refused, or NULL. */
+/* Frees the trial's probe requests. Returns the message of the first probe that the servers
+ * refused, for the caller to free, or NULL. */
 static char *take_refusal(struct trial *t)
 {
     char *refusal = NULL;
@@ -185,7 +193,7 @@ int fusefs_try_connection(const struct fusefs_options *options, int state_fd, in
     return refusal ? -EPERM : err;
 }
 
-/* ---- the session during a restore -------------------------------------------------------------------------------------- */
+/* ---- the session during a restore ------------------------------------------------------------ */
 
 struct side_session *side_session_keep_alive(struct fusefs *fs)
 {
@@ -195,7 +203,8 @@ struct side_session *side_session_keep_alive(struct fusefs *fs)
     }
     struct side_session *s = new_session(&fs->options, &t->session);
     zkc_resume(s->zkc, &t->session.id);
-    zkc_start(s->zkc); /* without it the session only has less time */
+    /* If this fails, the restore merely has less time before the session expires. */
+    zkc_start(s->zkc);
     return s;
 }
 
@@ -204,7 +213,8 @@ void side_session_leave(struct side_session *s)
     if (!s) {
         return;
     }
-    /* A request to resume that is still on its way could take the session from the next connection. */
+    /* Wait until this connection is established. If its request to resume the session were still in
+     * transit, it could take the session away from the mount's own connection. */
     struct zkc_state state;
     int64_t deadline_ms = clock_now_ms() + RENEWAL_WAIT_MS;
     zkc_get_state(s->zkc, &state);

@@ -30,7 +30,7 @@ static void note_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* 0 or -errno. */
+/* Executes one action of the core. Returns 0 or -errno. */
 static int carry_out(struct fusefs *fs, struct action *m)
 {
     switch (m->kind) {
@@ -78,8 +78,9 @@ static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint
     }
 }
 
-/* Returns the number of the step. The time and the state are read under the lock, so that neither goes back from one step to the
- * next. */
+/* Runs one step of the core under the lock, and returns the step's sequence number. The time and
+ * the session state are read under the lock too, so that a later step never sees older values than
+ * an earlier step. */
 static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier,
                           struct mount_actions *actions)
 {
@@ -93,7 +94,7 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_not
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
     bool wakes_notifier = actions->notify_ms < fs->notify_ms;
-    if (is_notifier) { /* it needs the other one only if it may block */
+    if (is_notifier) { /* wake the other notifier only if this thread may block */
         wakes_notifier = actions->count > 0 && actions->notify_ms < INT64_MAX;
     }
     fs->notify_ms = actions->notify_ms;

@@ -20,18 +20,21 @@
 #include "fusefs/runtime/takeover_check.h"
 #include "fusefs/runtime/wire_reply.h"
 
-/* How long a handover waits for writes in flight, or for the notification that is being delivered. */
+/* LEAVE_STEP_MS limits how long a handover waits for writes in flight, and for a notification that
+ * is being delivered. */
 enum { LEAVE_STEP_MS = 2000, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
 
-/* The disk cache has less, because calls wait meanwhile. */
+/* The time that a handover gives the disk cache for its final update. It is shorter than
+ * LEAVE_STEP_MS, because system calls on the mount wait in the meantime. */
 enum { LAST_PASS_MS = 500 };
 
-/* Bounds the time for which one transaction holds the lock. */
+/* The maximum number of read-only steps between two journal transactions. This bounds how long one
+ * transaction holds the lock. */
 enum { UNSAVED_STEPS_MAX = 4096 };
 
 static __thread struct inflight_source *dispatched;
 
-/* ---- life -------------------------------------------------------------------------------------------------------------- */
+/* ---- setup and teardown ---------------------------------------------------------------------- */
 
 int takeover_init(struct fusefs *fs, const struct fusefs_setup *setup)
 {
@@ -79,7 +82,7 @@ void takeover_set_helper(struct fusefs *fs, pid_t pid)
     atomic_store(&fs->helper_pid, pid);
 }
 
-/* ---- saving ------------------------------------------------------------------------------------------------------------ */
+/* ---- saving ---------------------------------------------------------------------------------- */
 
 static void set_members(struct saved_session *t, const char *members)
 {
@@ -160,7 +163,9 @@ void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* The first reply of a withdrawal's step is the EINTR of its request. The successor runs that again instead. */
+/* Handles a step in which a handover has cancelled an unsent write. The step's first reply would
+ * fail the write's FUSE request with EINTR. This function drops that reply, so that the successor
+ * runs the request again instead. */
 static void leave_withdrawn(struct takeover_io *t, struct mount_actions *actions)
 {
     for (size_t i = 0; i < actions->count; i++) {
@@ -203,7 +208,8 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
             journal_note_freed(j, actions->all[i].number);
         }
     }
-    /* The records of replies that are not sent yet must stay. */
+    /* Old records may be discarded only if all replies have been sent, because a successor needs
+     * the records of unsent replies. */
     bool may_drop = atomic_load(&t->inflight.unsent) == 0;
     bool is_whole = may_drop && journal_wants_whole(j, ev->now.ms);
     bool begins_copy = may_drop && journal_wants_copy(j, mount_inode_count(fs->core));
@@ -236,7 +242,7 @@ void takeover_note_sent(struct fusefs *fs)
     atomic_fetch_sub(&fs->takeover.inflight.unsent, 1);
 }
 
-/* ---- requests ---------------------------------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static bool may_be_event_helper(pid_t pid)
 {
@@ -244,7 +250,8 @@ static bool may_be_event_helper(pid_t pid)
     return !process_read(pid, "comm", name, sizeof(name)) || strncmp(name, "zkfs-events", 11) == 0;
 }
 
-/* Run as a program's, the request of an old helper would really create, rename or delete a znode. */
+/* Returns true if pid belongs to the event helper of an earlier daemon. If such a helper's request
+ * were handled like an ordinary program's, it would really create, rename or delete a znode. */
 static bool is_old_helper(struct fusefs *fs, pid_t pid)
 {
     for (int i = 0; pid != 0 && pid != atomic_load(&fs->helper_pid) && i < JOURNAL_HELPERS; i++) {
@@ -307,9 +314,10 @@ void takeover_dispatch(struct fusefs *fs, struct fuse_buf *buf, int slot)
     }
 }
 
-/* ---- the successor ----------------------------------------------------------------------------------------------------- */
+/* ---- the successor --------------------------------------------------------------------------- */
 
-/* libfuse refuses all requests until it has seen FUSE_INIT. The kernel ignores the second reply. */
+/* Replays the saved FUSE_INIT request, because libfuse refuses all other requests until it has seen
+ * one. The kernel ignores the second reply. */
 static void repeat_init(struct fusefs *fs)
 {
     const struct journal_header *header = fs->takeover.journal.header;
@@ -347,7 +355,8 @@ static void wait_briefly(struct fusefs *fs, int ms)
     pthread_cond_timedwait(&fs->settled_wake, &fs->lock, &until);
 }
 
-/* Until the session is confirmed, I/O under a lock would fail. */
+/* Waits until the ZooKeeper session is established, because I/O on a locked file would fail before
+ * then. If the session timeout passes first, the mount falls back to any disk cache. */
 static void await_session(struct fusefs *fs)
 {
     int64_t deadline_ms = clock_now_ms() + fs->options.session_timeout_ms;
@@ -363,7 +372,8 @@ static void await_session(struct fusefs *fs)
     }
 }
 
-/* Returns the oldest request that the core has not had, and moves it to the end; NULL if there is none. */
+/* Returns the oldest inherited request that has not been passed to the core yet, and moves it to
+ * the end of the list. Returns NULL if there is none, or if another handover has begun. */
 static struct inflight_request *next_inherited(struct fusefs *fs)
 {
     struct list *all = &fs->takeover.inflight.all;
@@ -380,7 +390,8 @@ void takeover_replay(struct fusefs *fs)
     await_session(fs);
     pthread_mutex_lock(&fs->lock);
     for (struct inflight_request *q; (q = next_inherited(fs)) != NULL;) {
-        /* libfuse and the step read it after the entry may have been freed. */
+        /* Work on a copy of the request, because libfuse and the step may read it after its entry
+         * has been freed. */
         struct inflight_source source = { .slot = -1, .saved = q };
         void *copy = xmemdup(q->bytes, inflight_header(q)->len);
         source.header = copy;
@@ -388,14 +399,14 @@ void takeover_replay(struct fusefs *fs)
         run(fs, &source);
         free(copy);
         pthread_mutex_lock(&fs->lock);
-        if (source.saved) { /* it was answered without a step */
+        if (source.saved) { /* the request got a reply without reaching the core */
             inflight_remove(&fs->takeover.inflight, source.saved);
         }
     }
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* ---- the predecessor --------------------------------------------------------------------------------------------------- */
+/* ---- the predecessor ------------------------------------------------------------------------- */
 
 static bool has_changes(struct fusefs *fs)
 {
@@ -421,11 +432,14 @@ static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs), in
     }
 }
 
-/* The notifier stops while requests are still served. Otherwise it could wait in the kernel for one that is left to the
- * successor, and this process could not exit. Creates below .zk need it, so it stops when no change is in flight, if possible. */
+/* The notifier threads are paused while FUSE requests are still being served. Otherwise a notifier
+ * could block in the kernel on a request that is left to the successor, and this process could not
+ * exit. Creating a file below .zk needs a notifier, so if possible they are paused at a moment when
+ * no change is in flight. */
 void fusefs_leave(struct fusefs *fs)
 {
-    /* The copy gets the last deletions and modes while calls are still served, since its disk may be slow. */
+    /* Let the disk cache record the last deletions and modes while requests are still being served,
+     * because its disk may be slow. */
     if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
         disk_cache_stop(fs->cache, LAST_PASS_MS);
     }
@@ -439,7 +453,8 @@ void fusefs_leave(struct fusefs *fs)
         if (was_held || !has_changes(fs) || clock_now_ms() >= deadline_ms) {
             break;
         }
-        fs->takeover.is_notifier_stopped = fs->is_notifier_held = false; /* one began meanwhile */
+        /* A new change began in the meantime, so resume the notifiers and try again. */
+        fs->takeover.is_notifier_stopped = fs->is_notifier_held = false;
         pthread_cond_broadcast(&fs->notifier_wake);
     }
     atomic_store(&fs->takeover.is_leaving, true);

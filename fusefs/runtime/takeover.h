@@ -3,9 +3,12 @@
 #define FUSEFS_RUNTIME_TAKEOVER_H
 
 /*
- * Keeps the journal current, and continues a predecessor's (docs/dev/takeover.md). A step ends with a transaction,
- * committed before any of its actions is executed. A step that only reads is left to the next one. A planned handover only
- * waits for a quiet moment; it saves nothing that a crash would not have left.
+ * Lets a new daemon, the successor, take over a mount (docs/dev/takeover.md). This module keeps the
+ * journal of the mount's state up to date, and resumes from the journal that a previous daemon
+ * left. Each step of the core ends with a journal transaction, which is committed before any of the
+ * step's actions is executed. A step that only reads is saved with a later transaction. A planned
+ * handover only waits until the mount is quiet, and saves nothing that would not also survive a
+ * crash.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -26,55 +29,68 @@ struct op;
 /* The fields of RECORD_SESSION. */
 struct saved_session {
     clientid_t id;
-    char *members; /* owned; with anchors, a struct zkc_learned */
+    char *members; /* owned; together with `anchors`, it forms a struct zkc_learned */
     struct zkc_anchors anchors;
 };
 
-/* By the mount's lock, but for the atomics. */
+/* The I/O layer's state for takeovers. The mount's lock protects all fields except the atomics. */
 struct takeover_io {
     struct journal journal;
     struct inflight inflight;
     struct saved_session session;
-    char *settings; /* owned; see fusefs_setup */
-    unsigned unsaved_steps; /* since the last transaction */
+    char *settings;         /* owned; see fusefs_setup */
+    unsigned unsaved_steps; /* the number of steps since the last journal transaction */
     bool is_inherited;
-    bool is_saving;           /* false until a predecessor's state is restored */
-    bool has_connected;       /* in this process */
-    bool is_notifier_stopped; /* for a handover */
-    atomic_bool is_leaving;   /* new requests are left to the successor */
-    atomic_bool is_cache_stopped; /* by a handover or an unmount, whichever came first */
-    /* Killed with their daemons, but a request of theirs may still arrive; 0: none. */
+    /* Steps are saved to the journal. In a successor, this is false until the inherited state has
+     * been restored. */
+    bool is_saving;
+    bool has_connected;       /* this process has established a ZooKeeper session */
+    bool is_notifier_stopped; /* the notifier threads have been paused for a handover */
+    atomic_bool is_leaving; /* a handover has begun, so new requests are saved for the successor */
+    /* A handover or an unmount, whichever came first, has stopped the disk cache. */
+    atomic_bool is_cache_stopped;
+    /* The pids of earlier daemons' event helpers, or 0 in unused entries. Each helper was killed
+     * with its daemon, but its last FUSE request may still arrive. */
     atomic_int old_helpers[JOURNAL_HELPERS];
 };
 
-/* Creates the journal, or opens that of setup. 0 or -errno, which is logged. */
+/* Creates the journal, or opens the inherited journal in setup->state_fd. Returns 0, or logs the
+ * error and returns -errno. */
 int takeover_init(struct fusefs *fs, const struct fusefs_setup *setup);
 void takeover_fini(struct fusefs *fs);
 
-/* Restores the core and the session. fs->se exists, and zkc has not been started. 0 or -errno, which is logged. */
+/* Restores the core's state and the ZooKeeper session from the inherited journal. Call it after
+ * fs->se has been created and before zkc is started. Returns 0, or logs the error and returns
+ * -errno. */
 int takeover_load(struct fusefs *fs);
-/* Waits for the session, at most for its timeout, and runs the predecessor's requests. Before the workers start. */
+/* Waits for the ZooKeeper session, for at most the session timeout, and then runs the FUSE requests
+ * that the previous daemon left unanswered. Call it before the workers start. */
 void takeover_replay(struct fusefs *fs);
 
-/* Reports that the mount cannot be served, before anything is given up. */
+/* Reports through the on_failure callback that an inherited mount cannot be served. Call it before
+ * releasing any of the mount's resources. */
 void takeover_note_failure(struct fusefs *fs, int err);
 
-/* Reads the last session of a log into *out, which starts as all 0. */
+/* Reads the last session record in a journal's log into *out, which the caller must have zeroed. */
 void takeover_read_session(const uint8_t *log, size_t len, struct saved_session *out);
 
-/* Makes pid the event helper, or none with 0. */
+/* Records pid as the process id of the event helper. Pass 0 if there is no helper. */
 void takeover_set_helper(struct fusefs *fs, pid_t pid);
 
-/* Gives libfuse the request that a worker has read into this slot. */
+/* Passes to libfuse the request that a worker has read into the given journal slot. During a
+ * handover, it saves most requests for the successor instead. */
 void takeover_dispatch(struct fusefs *fs, struct fuse_buf *buf, int slot);
-/* Fills in what libfuse does not pass on of the request that this thread dispatches. */
+/* Fills in the fields of op that libfuse does not provide, from the raw FUSE request that this
+ * thread is dispatching. */
 void takeover_describe(struct op *op);
-/* Commits a step, and drops a reply that is left to the successor; with the lock. */
+/* Commits the effects of a step to the journal. During a handover, it also removes from `actions` a
+ * reply that the successor will send instead. The caller must hold the mount's lock. */
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
                         struct mount_actions *actions);
-/* Commits what the session has learned about its ensemble; without the lock. */
+/* Commits to the journal what the ZooKeeper client has learned about the ensemble. The caller must
+ * not hold the mount's lock. */
 void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned);
-/* Reports that a reply of a step has been written. */
+/* Records that a FUSE reply which a step produced has been written to the kernel. */
 void takeover_note_sent(struct fusefs *fs);
 
 #endif

@@ -19,14 +19,17 @@
 #include "fusefs/options/options.h"
 #include "fusefs/runtime/journal.h"
 
-/* The kernel reports callers by their ids in the namespace that made the mount. */
+/* Returns the inode number of this process's PID namespace, or 0. A successor must be in the same
+ * namespace, because the kernel reports callers by their pids in the namespace that created the
+ * mount. */
 static uint64_t find_pid_namespace(void)
 {
     struct stat st;
     return stat("/proc/self/ns/pid", &st) == 0 ? st.st_ino : 0;
 }
 
-/* Returns the length of the first word in a list with commas. */
+/* Returns the length of the first word in a comma-separated list. A backslash escapes the next
+ * character. */
 static size_t word_len(const char *at)
 {
     size_t len = 0;
@@ -36,7 +39,8 @@ static size_t word_len(const char *at)
     return len;
 }
 
-/* The options that the kernel got at the mount or in FUSE_INIT, but for the source's name. */
+/* Prints the options that were passed to the kernel at mount time or in FUSE_INIT, except for
+ * fsname= and subtype=. */
 static void print_fixed_options(const struct fusefs_options *o, char *out, size_t size)
 {
     struct buf text = BUF_EMPTY;
@@ -61,7 +65,7 @@ void takeover_check_describe(struct journal_header *header, const struct fusefs_
     snprintf(header->ensemble, sizeof(header->ensemble), "%s", ensemble);
 }
 
-/* Returns the position of the word's last occurrence, or -1. */
+/* Returns the offset of the word's last occurrence in the comma-separated list, or -1. */
 static ptrdiff_t find_word(const char *list, const char *word, size_t len)
 {
     ptrdiff_t found = -1;
@@ -74,7 +78,8 @@ static ptrdiff_t find_word(const char *list, const char *word, size_t len)
     return found;
 }
 
-/* Whether the word is in effect, and is not what the kernel does anyway. Of two opposites the later one counts. */
+/* Returns true if the mount option `word` is in effect in the list, and is not one of the kernel's
+ * defaults. If the list has two opposite options, the later option wins. */
 static bool has_effect(const char *list, const char *word, size_t len)
 {
     static const char defaults[] =
@@ -94,7 +99,8 @@ static bool has_effect(const char *list, const char *word, size_t len)
     return at >= 0 && find_word(defaults, word, len) < 0;
 }
 
-/* Whether b has all that is in effect in a, but for the words of ignored. */
+/* Returns true if every option that is in effect in list a is also in effect in list b, apart from
+ * the options in `ignored`. */
 static bool has_all(const char *a, const char *b, const char *ignored)
 {
     for (const char *at = a; *at; at += *at == ',') {
@@ -130,7 +136,8 @@ static bool has_server(const char *hosts, const char *server, size_t server_len)
     return false;
 }
 
-/* Unstored writes must not reach another tree. */
+/* Returns true if two connection strings share a server and have the same chroot. A takeover
+ * requires this, so that unstored writes cannot end up in a different tree. */
 static bool is_same_tree(const char *a, const char *b)
 {
     bool shares_server = false;
@@ -147,7 +154,8 @@ static bool agree_on(const char *a, const char *b, const char *word)
     return has_effect(a, word, strlen(word)) == has_effect(b, word, strlen(word));
 }
 
-/* Whether the options differ only by what a remount has already changed. */
+/* Returns true if the old and new options differ only in ro and noexec, and only in ways that a
+ * remount has already applied. `shown` holds the flags that are currently in effect. */
 static bool was_remounted(const char *theirs, const char *ours, const char *shown)
 {
     return shown && is_equivalent(theirs, ours, "ro,noexec") &&
@@ -216,7 +224,8 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
     char *obstacle = NULL;
     takeover_check_describe(&headers[1], options, "");
     if (journal_read_header(state_fd, &headers[0]) == 0) {
-        /* The given flags follow the present ones, as the kernel would apply them. */
+        /* Append the requested flags to the current flags, so that they override them as they would
+         * in the kernel. */
         char *flags = xasprintf("%s,%s", is_complete ? "rw" : headers[0].fixed_options,
                                 headers[1].fixed_options);
         if (!is_equivalent(headers[0].fixed_options, flags, "ro,noexec")) {
@@ -228,9 +237,9 @@ char *fusefs_check_remount(int state_fd, const struct fusefs_options *options, b
     return obstacle;
 }
 
-/* ---- the log of a running daemon --------------------------------------------------------------------------------------- */
+/* ---- the log of a running daemon ------------------------------------------------------------- */
 
-/* The fields of RECORD_SETTINGS; all 0 without one. */
+/* The fields of RECORD_SETTINGS. They are all zero if the log has no such record. */
 struct settings {
     const char *text; /* points into the log */
     int session_timeout_ms;
@@ -281,7 +290,8 @@ char *fusefs_read_settings(int state_fd)
     return copy;
 }
 
-/* Returns the value after a key such as "\nacl=", which ends with its line; NULL if it is unknown. */
+/* Returns a pointer to the value that follows a key such as "\nacl=" in the settings. The value
+ * ends at the next newline. Returns NULL if the key or the settings are missing. */
 static const char *find_setting(const char *settings, const char *key)
 {
     const char *line = settings ? strstr(settings, key) : NULL;
@@ -352,7 +362,8 @@ enum fusefs_difference fusefs_compare_options(int state_fd, const struct fusefs_
     return difference;
 }
 
-/* Whether the daemon with these settings is known to have another cache_dir, or none. */
+/* Returns true if the daemon that saved these settings is known to use a cache_dir other than
+ * `dir`, or no cache_dir at all. */
 static bool has_other_cache_dir(const char *settings, const char *dir)
 {
     const char *line = find_setting(settings, "\ncache_dir=");
@@ -368,7 +379,9 @@ static bool has_other_cache_dir(const char *settings, const char *dir)
     return !is_same;
 }
 
-/* As at a first mount, a full or failing disk is no obstacle. */
+/* Returns the reason why `dir` cannot be the new daemon's cache_dir, for the caller to free, or
+ * NULL. A full or failing disk does not prevent a takeover, just as it does not prevent a first
+ * mount. */
 static char *check_cache_dir(const char *settings, const char *dir)
 {
     char *error = NULL;
@@ -383,7 +396,8 @@ static char *check_cache_dir(const char *settings, const char *dir)
     return NULL;
 }
 
-/* The restored state is appended to the inherited one. */
+/* Returns true if RLIMIT_FSIZE leaves enough room for the journal to grow. The successor appends
+ * its restored state to the inherited state. */
 static bool fits_file_size_limit(int state_fd, size_t log_bytes)
 {
     enum { GROWTH_BYTES = 4 << 20 };

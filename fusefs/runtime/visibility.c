@@ -42,7 +42,8 @@ const char *visibility_limit(bool allows_other_users)
                "directory walks set watches, and the close of each writer stores the file. "
                "Run zkfs in the host's PID namespace";
     }
-    /* Root's processes have capabilities, which makes them another user's for this purpose. */
+    /* Even a daemon that runs as root needs CAP_SYS_PTRACE. Root's other processes have more
+     * capabilities, so the kernel protects them as it does another user's. */
     if ((allows_other_users || geteuid() == 0) && !has_cap_sys_ptrace()) {
         return "the daemon lacks CAP_SYS_PTRACE. For other users, directory walks set watches, "
                "and with hidepid replacers= is off";

@@ -4,12 +4,15 @@
 
 #include <stdbool.h>
 
-/* Returns NULL if the daemon can inspect every caller in /proc. Otherwise returns a text for the log: why not, and what is off
- * for the other callers. */
+/* Checks whether the daemon can inspect, in /proc, every process that uses the mount. Returns NULL
+ * if it can. Otherwise returns a log message that gives the reason, and the features that are off
+ * for the processes that it cannot inspect. */
 const char *visibility_limit(bool allows_other_users);
 
-/* Whether the security module Yama denies the daemon /proc/TID/syscall. The callers' other files stay readable. This is not part
- * of visibility_limit, which selects the read mode: shared mappings would stop working before Linux 6.6. */
+/* Returns true if the Yama security module keeps the daemon from reading /proc/TID/syscall. A
+ * caller's other files in /proc stay readable. This check is separate from visibility_limit,
+ * because that function selects the read mode, and including Yama there would break shared mappings
+ * before Linux 6.6. */
 bool visibility_hides_syscalls(void);
 
 #endif

@@ -2,7 +2,8 @@
 #ifndef FUSEFS_RUNTIME_WIRE_REPLY_H
 #define FUSEFS_RUNTIME_WIRE_REPLY_H
 
-/* FUSE replies in the kernel's format, for requests that libfuse in this process has never seen. */
+/* Encodes and sends FUSE replies in the kernel's wire format. A successor daemon needs this to
+ * reply to requests that its own libfuse has never seen. */
 #include <linux/fuse.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,7 +13,7 @@ struct action;
 
 struct wire_reply {
     int error;        /* 0, or a positive errno */
-    const void *body; /* in room, or borrowed from the action */
+    const void *body; /* points into `room`, or is borrowed from the action */
     size_t len;
     union {
         struct {
@@ -24,13 +25,16 @@ struct wire_reply {
     } room;
 };
 
-/* Encodes the reply to a request, with cache timeouts of zero. False if the request has changed nothing, and can be run again. */
+/* Encodes the reply that the action describes, with cache timeouts of zero. Returns false if the
+ * reply need not be saved, because the request changed nothing and can be run again. */
 bool wire_reply_encode(const struct action *m, uint32_t opcode, struct wire_reply *out);
 
-/* Writes a message to /dev/fuse; with unique 0 error is a notification code. 0, or -errno: -ENOENT if it was answered. */
+/* Writes a reply to /dev/fuse. If `unique` is 0, the message is a notification, and `error` is its
+ * code. Returns 0 or -errno; -ENOENT means that the request already has its reply. */
 int wire_reply_send(int fd, uint64_t unique, int error, const void *body, size_t len);
 
-/* Whether the kernel waits for the reply. If the caller has had a signal, FUSE_INTERRUPT is sent again. */
+/* Returns true if the kernel is still waiting for the reply to this request. As a side effect, the
+ * kernel resends FUSE_INTERRUPT if the request's caller has received a signal. */
 bool wire_reply_is_awaited(int fd, uint64_t unique);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/runtime/worker_pool.h"
 
-/* Requests after a backlog during which no worker is parked: another backlog is likely, and unparking takes time. */
+/* After a backlog, no worker is parked for this many requests, because another backlog is likely
+ * and unparking takes time. */
 enum { LINGER = 32 };
 
 static __thread bool is_worker;
@@ -30,7 +31,8 @@ bool worker_pool_deactivate(struct worker_pool *s)
     }
     pthread_mutex_lock(&s->lock);
     s->linger -= s->linger > 0;
-    /* The other one may have got a request and blocked since. */
+    /* Check `active` too, because the worker that was waiting may since have received a request and
+     * blocked. */
     bool is_spare = s->linger == 0 && s->active > 1;
     s->active -= is_spare;
     s->parked += is_spare;

@@ -3,13 +3,15 @@
 #define FUSEFS_RUNTIME_WORKER_POOL_H
 
 /*
- * Decides which FUSE workers are active. Waiting workers are woken in turn, so each request would find one with cold CPU
- * caches. So one worker serves alone while it keeps up, and the others are parked.
+ * Decides which FUSE worker threads are active. Workers that wait for a request are woken in
+ * rotation, so with several of them, each request would run on a thread with cold CPU caches. A
+ * single worker therefore serves all requests for as long as it keeps up, and the other workers are
+ * parked (asleep until they are needed).
  *
- *                requests queue up, or the last active worker blocks
- *      parked ------------------------------------------------------> active <-------> blocking
- *             <------------------------------------------------------
- *                it is idle, and another one waits for the next request
+ *             requests queue up, or the last active worker blocks
+ *   parked ------------------------------------------------------> active <-------> blocking
+ *          <------------------------------------------------------
+ *             the worker is idle, and another waits for a request
  */
 #include <pthread.h>
 #include <semaphore.h>
@@ -17,29 +19,31 @@
 #include <stdbool.h>
 
 struct worker_pool {
-    pthread_mutex_t lock; /* a leaf */
-    int active;           /* by lock; includes those being unparked */
-    int parked;           /* by lock */
-    int linger;           /* by lock; requests until one may be parked */
-    sem_t call;           /* posted once per unpark */
-    atomic_int waiting;   /* active workers that wait for a request */
+    pthread_mutex_t lock; /* no other lock is taken while this lock is held */
+    int active;           /* active workers, including any being unparked; protected by lock */
+    int parked;           /* the number of parked workers; protected by lock */
+    int linger;           /* requests left until a worker may be parked; protected by lock */
+    sem_t call;           /* posted once for each worker that is unparked */
+    atomic_int waiting;   /* the number of active workers that are waiting for a request */
 };
 
 void worker_pool_init(struct worker_pool *s);
 /* Makes the calling thread an active worker. */
 void worker_pool_join(struct worker_pool *s);
 
-/* Notes that the calling worker begins or ceases to wait for a request. */
+/* Records that the calling worker starts or stops waiting for a request. */
 void worker_pool_note_waiting(struct worker_pool *s, bool is_waiting);
-/* Deactivates the calling worker, which is idle, if it is not needed. True: worker_pool_park has to follow. */
+/* Deactivates the calling worker, which must be idle, if the pool does not need it. Returns true if
+ * it did so, and the worker must then call worker_pool_park. */
 bool worker_pool_deactivate(struct worker_pool *s);
 /* Blocks until the worker is unparked. This is a cancellation point. */
 void worker_pool_park(struct worker_pool *s);
 /* Activates a parked worker, if there is one. */
 void worker_pool_unpark(struct worker_pool *s);
 
-/* Records that the calling worker may block, and unparks another if none is left active. On other threads, this and the next
- * do nothing. */
+/* worker_pool_begin_blocking records that the calling worker may block, and unparks another worker
+ * if none is left active. worker_pool_end_blocking makes the caller active again. Both do nothing
+ * on a thread that is not a worker. */
 void worker_pool_begin_blocking(struct worker_pool *s);
 void worker_pool_end_blocking(struct worker_pool *s);
 
