@@ -9,21 +9,23 @@
 #include "common/xalloc.h"
 #include "fusefs/options/options.h"
 
-/* Applications take any child of their directories for a member. All layouts share this path, so that they combine. */
+/* The lock_dir= of every layout. Locks are kept outside the applications' directories, because an
+ * application would mistake any extra child there for one of its members. All layouts use the same
+ * path, so that they can be combined. */
 #define LOCK_DIR "/zkfs/locks"
 
 enum { DIRS_MAX = 8 };
 
-/* A field that is 0 leaves its option at the default. */
+/* The options that one layout sets. A field that is 0 or NULL leaves its option at the default. */
 struct layout {
     const char *name;
     const char *dirs[DIRS_MAX]; /* ends with NULL */
     const char *dir_data;
     int name_max;
-    bool excludes_dir_data; /* no other layout sets dir_data= either */
-    const char *replacers;  /* added to the default */
-    const char *scratch;    /* added to the default */
-    const char *posix_harm; /* why a writable mount refuses posix */
+    bool excludes_dir_data; /* cancels any dir_data= that another layout sets */
+    const char *replacers;  /* added to the default of replacers= */
+    const char *scratch;    /* added to the default of scratch= */
+    const char *posix_harm; /* the reason why a writable mount refuses the option posix */
 };
 
 static const struct layout layouts[] = {
@@ -54,9 +56,11 @@ static const struct layout layouts[] = {
     {
         .name = "solr",
         .dirs = { "/live_nodes", "/configs/*" },
-        /* rsync --delete would erase a configset's {"trusted":false}. */
+        /* With dir_data=, rsync --delete would erase the value of a configset's own znode,
+         * {"trusted":false}. */
         .excludes_dir_data = true,
-        /* Solr caches a file by its version, which a new znode repeats. */
+        /* Solr caches a file by its znode's version, and a recreated znode repeats earlier version
+         * numbers. So git's saves must update the existing znode. */
         .replacers = "git",
         .scratch = "*.bak",
         .posix_harm = "a save of security.json could delete and recreate its znode, which turns "
@@ -74,7 +78,7 @@ static size_t item_len(const char *item)
     return strcspn(item, ":\n");
 }
 
-/* Returns NULL after the last item of a list. */
+/* Returns the item that follows this item in its list, or NULL after the last item. */
 static const char *next_item(const char *item)
 {
     const char *end = item + item_len(item);

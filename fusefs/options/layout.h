@@ -3,23 +3,30 @@
 #define FUSEFS_OPTIONS_LAYOUT_H
 
 /*
- * The option layout=. A layout is a name for the options that an application's tree needs. The parser expands the name, so the
- * core and a takeover see only ordinary options.
+ * Implements the option layout=. A layout is a named set of the mount options that one
+ * application's tree needs, such as Kafka's or Solr's. The option parser expands the name, so the
+ * core and the takeover code see only ordinary options.
  *
- * A released layout is an interface: mounts of different releases must agree on its lock_dir= and dirs=.
- * The module is stateless. A list of layouts has names that are separated by colons or newlines; NULL is the empty list.
+ * Once released, a layout is a stable interface, because mounts of different releases must agree on
+ * its lock_dir= and dirs=.
+ *
+ * The module has no state. In a list of layouts, the names are separated by colons or newlines, and
+ * NULL is the empty list.
  */
 struct buf;
 struct fusefs_options;
 
-/* Sets the options of o->layout over the defaults, and rewrites that list in a canonical order. Call it before the explicit options
- * are parsed. Returns 0, or -EINVAL for an unknown name, with *error for the caller to free. */
+/* Applies the options of the layouts in o->layout on top of the defaults, and rewrites that list in
+ * a canonical order. Call it before the explicit options are parsed. Returns 0 on success. For an
+ * unknown layout, it returns -EINVAL and sets *error, which the caller must free. */
 int layout_expand(struct fusefs_options *o, char **error);
 
-/* Adds the patterns of o->layout to dirs=. Call it after the explicit options are parsed. */
+/* Adds the directory patterns of the layouts in o->layout to dirs=. Call it after the explicit
+ * options are parsed. */
 void layout_add_dirs(struct fusefs_options *o);
 
-/* Returns why a writable mount with these layouts must not have posix, for the caller to free; or NULL. */
+/* Returns a message that explains why a writable mount with these layouts must not use the option
+ * posix, or NULL if it may. The caller must free the message. */
 char *layout_find_posix_conflict(const char *list);
 
 /* Appends the section of --help that lists each layout's options. */
