@@ -17,7 +17,9 @@
 #include "common/clock.h"
 #include "common/log.h"
 
-/* GREETING_MS: another successor may be ahead, and wait for its session. DYING_MS: from kill(2) to the daemon's end. */
+/* GREETING_MS limits the wait for the guard's greeting. It is long because the guard may be busy
+ * with another successor that is waiting for its ZooKeeper session. DYING_MS is the time allowed
+ * for a daemon to exit after kill(2). */
 enum { NAME_BYTES = 96, BACKLOG = 64, GREETING_MS = 60000, DYING_MS = 500, SILENCE_MS = 3000 };
 
 /* ---- messages ------------------------------------------------------------------------------- */
@@ -98,14 +100,15 @@ void holder_close(struct holder_fds *fds)
 
 /* ---- the socket ----------------------------------------------------------------------------- */
 
-/* Prints the name without its random part, as /proc/net/unix shows it. Only asks the kernel's cache. */
+/* Prints the socket's name without its random part, in the form that /proc/net/unix shows. It uses
+ * only the kernel's cached attributes of the mount point, so it sends no FUSE request. */
 static bool print_prefix(const char *mountpoint, char out[NAME_BYTES])
 {
     struct statx stx;
     if (statx(AT_FDCWD, mountpoint, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, 0, &stx) != 0) {
         return false;
     }
-    uint64_t hash = 0xcbf29ce484222325; /* FNV-1a, which no release changes */
+    uint64_t hash = 0xcbf29ce484222325; /* FNV-1a, which must stay the same in every release */
     for (const char *p = mountpoint; *p != '\0'; p++) {
         hash = (hash ^ (unsigned char)*p) * 0x100000001b3;
     }
@@ -114,7 +117,8 @@ static bool print_prefix(const char *mountpoint, char out[NAME_BYTES])
     return true;
 }
 
-/* Returns a new socket on which fn, bind or connect, has succeeded, or -errno. */
+/* Creates a socket, and calls fn to bind or connect it to the abstract name. Returns the socket, or
+ * -errno. */
 static int open_socket(const char *name, int (*fn)(int, const struct sockaddr *, socklen_t))
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
@@ -155,7 +159,8 @@ int holder_listen(const char *mountpoint)
     return open_socket(name, bind_to);
 }
 
-/* Returns fd if its peer is this user; else closes it, and returns -1. */
+/* Returns fd if its peer runs as the same user as this process. Otherwise closes fd and returns
+ * -1. */
 static int keep_if_same_user(int fd)
 {
     struct ucred peer;
@@ -189,7 +194,8 @@ static enum holder_message greet(const char *name, int64_t deadline_ms, struct h
         message = hear(fd, left_ms > 0 ? (int)left_ms : 0, out);
     }
     out->fd[HOLDER_CONNECTION] = fd;
-    /* An unmounted file system may have had the same device number. */
+    /* Check that the FUSE connection is still alive. The guard could belong to an unmounted file
+     * system that had the same device number. */
     bool is_usable = out->fd[HOLDER_LISTENER] >= 0 &&
                      poll(&(struct pollfd){ .fd = out->fd[HOLDER_DEVICE] }, 1, 0) == 0;
     if (!is_usable) {
@@ -206,7 +212,8 @@ enum holder_message holder_connect(const char *mountpoint, struct holder_fds *ou
     char *line = NULL;
     size_t cap = 0;
     *out = HOLDER_NO_FDS;
-    /* Each connection that waits has a line with the same name. */
+    /* Use one deadline for all attempts, because /proc/net/unix repeats the socket's name for each
+     * connection that is waiting to be accepted. */
     int64_t deadline_ms = clock_now_ms() + GREETING_MS;
     while (sockets != NULL && message == HOLDER_NONE && clock_now_ms() < deadline_ms &&
            getline(&line, &cap, sockets) >= 0) {

@@ -14,7 +14,9 @@
 
 #define AT(field) offsetof(struct mountd_options, field)
 
-/* A new daemon reads its credentials before it mounts, and writes its pid file once it serves. */
+/* The options that name local files, each with the first start_kind that refuses a path below the
+ * mount point. Most are refused only in a takeover, because a fresh daemon reads its credentials
+ * before it mounts, and writes its pid file once it is serving. */
 static const struct {
     const char *name;
     size_t offset;
@@ -61,8 +63,10 @@ static bool is_inside(const char *mountpoint, const char *path, enum start_kind 
            (start == START_TAKEOVER && mountpoint_has_file(mountpoint, AT_FDCWD, path));
 }
 
-/* The directory may be the default one, or the mount point may be its data directory. Earlier releases accepted such a
- * directory, whose server works until its next snapshot. So one that has data only gets a warning. */
+/* Checks that the mount does not hide the embedded server's data. That can happen even if embedded=
+ * names no path below the mount point: the default directory may be there, or the mount point may
+ * be the data directory itself. Earlier releases accepted this, and the server then works until its
+ * next snapshot. A directory that already contains data therefore causes only a warning. */
 static char *check_embedded_data(const struct mountd_options *o, const char *mountpoint,
                                  enum start_kind start)
 {

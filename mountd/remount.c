@@ -20,7 +20,8 @@
 #include "mountd/mountpoint.h"
 #include "mountd/options.h"
 
-/* `mount -i -o remount,ro` makes the whole file system read-only, not this mount alone. 0 or -errno. */
+/* Clears the read-only flag of the whole file system. `mount -i -o remount,ro` sets that flag,
+ * rather than only the flag of this mount. Returns 0 or -errno. */
 static int make_file_system_writable(const char *mountpoint)
 {
     int fd = sys_fspick(AT_FDCWD, mountpoint, FSPICK_CLOEXEC);
@@ -72,7 +73,7 @@ const char *remount_find_lifted(const struct fusefs_options *o, const char *show
     return wants_noexec(o) && !has_word(shown, "noexec") ? "noexec" : NULL;
 }
 
-/* 0 or -errno. */
+/* Applies the ro and noexec settings of the options to the mount. Returns 0 or -errno. */
 static int change(const struct fusefs_options *o, const char *mountpoint)
 {
     char *shown = remount_find_in_table("/proc/self/mounts", mountpoint);
@@ -86,7 +87,8 @@ static int change(const struct fusefs_options *o, const char *mountpoint)
     if (err == 0 && sys_mount_setattr(AT_FDCWD, mountpoint, 0, &attr) != 0) {
         err = -errno;
     }
-    /* The daemon refuses changes too if it was started with -o ro. */
+    /* A daemon that was started with -o ro refuses writes by itself, so notify it that the mount is
+     * now writable. */
     if (err == 0 && !o->ro && setxattr(mountpoint, FUSEFS_WRITABLE_ATTRIBUTE, "", 0, 0) != 0) {
         err = -errno;
         sys_mount_setattr(AT_FDCWD, mountpoint, 0, &before);
@@ -94,9 +96,9 @@ static int change(const struct fusefs_options *o, const char *mountpoint)
     return err;
 }
 
-/* ---- the other options ------------------------------------------------------------------------ */
+/* ---- the other options ----------------------------------------------------------------------- */
 
-/* Options that matter only at the start, such as mount_timeout, are left out. */
+/* The text omits options that matter only at startup, such as mount_timeout. */
 char *remount_print_settings(const struct mountd_options *o)
 {
     static const char *const levels[] = { "error", "warn", "info", "debug", "trace" };
@@ -115,7 +117,8 @@ char *remount_print_settings(const struct mountd_options *o)
     return buf_take_str(&text);
 }
 
-/* Whether an argument has the option, with a value or negated. */
+/* Returns true if a command-line argument contains the named option, whether alone, with a value,
+ * or negated with no_. */
 static bool is_given(char *const argv[], const char *name)
 {
     size_t len = strlen(name);
@@ -157,7 +160,8 @@ char *remount_find_in_table(const char *table, const char *mountpoint)
     return find_field(table, mountpoint, TABLE_OPTIONS);
 }
 
-/* Returns the value in `name=value` lines for the caller to free, or NULL. */
+/* Returns the value of the named setting in a text of `name=value` lines, or NULL if it is absent.
+ * The caller must free the value. */
 static char *find_value(const char *settings, const char *name)
 {
     size_t len = strlen(name);
@@ -173,19 +177,22 @@ static char *find_value(const char *settings, const char *name)
 
 struct comparison {
     char *const *argv;
-    bool
-        is_from_table; /* mount(8) has passed what the kernel shows, which are few options and the first source */
-    bool is_complete; /* an option that is not given is to have its default */
-    char *running;    /* the daemon's settings; NULL: unknown */
+    /* True if mount(8) took the options from the kernel's mount table, which shows only a few
+     * options and the source of the original mount. */
+    bool is_from_table;
+    bool is_complete; /* an option that is not given counts as a request for its default */
+    char *running;    /* the running daemon's settings, or NULL if they are unknown */
     char *defaults;
 };
 
-/* Returns why the option would not have this value after the remount, or NULL. */
+/* Returns a message if the remount requests a value for this option that the running daemon does
+ * not have, or is not known to have. Otherwise returns NULL. */
 static char *compare_option(const struct comparison *c, const char *name, const char *wanted)
 {
     bool is_hosts = strcmp(name, "hosts") == 0;
     bool counts = is_hosts ? !c->is_from_table : c->is_complete || is_given(c->argv, name);
-    if (!counts || has_word("ro,allow_other,default_permissions", name)) { /* see compare_flags */
+    /* compare_flags checks these. */
+    if (!counts || has_word("ro,allow_other,default_permissions", name)) {
         return NULL;
     }
     char *obstacle = NULL;
@@ -230,7 +237,9 @@ static char *print_defaults(void)
     return settings;
 }
 
-/* The mount table is consulted too, because the guard of another user's mount gives no state. */
+/* Returns a message if the remount would change a kernel mount flag that cannot change, or else
+ * NULL. It also consults the mount table, because the guard of another user's mount does not hand
+ * out the saved state. */
 static char *compare_flags(const struct comparison *c, const struct mountd_options *o,
                            const char *mountpoint, int state_fd)
 {
@@ -243,7 +252,8 @@ static char *compare_flags(const struct comparison *c, const struct mountd_optio
     return state_fd >= 0 ? fusefs_check_remount(state_fd, &o->fs, c->is_complete) : NULL;
 }
 
-/* Returns why the daemon with these settings must stay read-only, for the caller to free, or NULL. */
+/* Returns the reason why a daemon with these settings must stay read-only, or NULL if it may become
+ * writable. The caller must free the text. */
 static char *check_writable(const char *settings)
 {
     if (settings == NULL || strstr(settings, "\nposix=true\n") == NULL) {
@@ -255,7 +265,8 @@ static char *check_writable(const char *settings)
     return conflict;
 }
 
-/* Returns a change that a remount cannot make, for the caller to free, or NULL. */
+/* Returns a message that describes a requested change which a remount cannot make, or NULL if there
+ * is none. The caller must free the message. */
 static char *find_other_change(const struct mountd_options *o, char *const argv[],
                                const char *mountpoint)
 {

@@ -3,28 +3,34 @@
 #define MOUNTD_REMOUNT_H
 
 /*
- * `mount -o remount,ro` and its like: mount(8) calls us with the words of fstab or of the mount table, and `remount` among
- * them. Of a mount that is there, ro, rw, exec and noexec can be changed. Any other change fails, and changes nothing.
+ * Implements `mount -o remount,ro` and similar commands. mount(8) runs zkfs with the options from
+ * fstab or from the mount table, plus the option `remount`. A remount can change only ro, rw, exec
+ * and noexec. If any other change is requested, it fails and changes nothing.
  */
 #include <stdbool.h>
 
 struct fusefs_options;
 struct mountd_options;
 
-/* Returns "ro" or "noexec" if the options have it and the flags in the mount table do not; else NULL. */
+/* Returns "ro" or "noexec" if the options contain that flag but `shown`, the flags in the mount
+ * table, does not. Otherwise returns NULL. */
 const char *remount_find_lifted(const struct fusefs_options *o, const char *shown);
 
-/* Returns the options as `name=value` lines, which a daemon saves for a remount to compare. The caller frees them. */
+/* Returns the options as `name=value` lines. The daemon saves this text, so that a remount can
+ * compare its own options with it. The caller must free the text. */
 char *remount_print_settings(const struct mountd_options *o);
 
-/* Returns the options of the last entry for the mount point in a file like fstab, for the caller to free; NULL if there is none. */
+/* Returns the options of the last entry for the mount point in `table`, a file in the format of
+ * fstab, or NULL if there is no entry. The caller must free the result. */
 char *remount_find_in_table(const char *table, const char *mountpoint);
 
-/* Whether a daemon with these servers and options serves the mount point, while the mount table shows other servers. A takeover
- * cannot change that table, so `mount -a` then takes the line of fstab for one that is not mounted. */
+/* Returns true if a daemon already serves the mount point with these servers and options, although
+ * the mount table lists different servers. This happens because a takeover cannot update the mount
+ * table, and `mount -a` then wrongly concludes that the fstab entry is not mounted. */
 bool remount_is_renamed_mount(const struct mountd_options *o);
 
-/* argv is the command line that o was parsed from. 0, or -errno with *error set, which the caller frees. */
+/* Performs a remount. argv is the command line from which o was parsed. Returns 0, or returns
+ * -errno and sets *error, which the caller must free. */
 int remount(const struct mountd_options *o, char *const argv[], char **error);
 
 #endif

@@ -33,13 +33,19 @@
 
 enum {
     RELEASE_MS = 5000,
-    STEP_MS_MIN =
-        3000, /* a shorter takeover_timeout would kill healthy successors on a busy host */
-    TRIAL_MS_MIN = 10000, /* mount_timeout may be too short to get past one dead server */
-    VACANCY_MS = 30000,   /* the other guard kills a daemon that has not left after 15 s */
-    LEAVING_MS = 10000,   /* what a daemon takes to leave, at most */
+    /* The minimum time for one step of a takeover. With a shorter takeover_timeout, the guard would
+     * kill healthy successors on a busy host. */
+    STEP_MS_MIN = 3000,
+    /* The trial connection gets at least this long, or the session timeout if that is shorter,
+     * because mount_timeout may be too short to get past one dead server. */
+    TRIAL_MS_MIN = 10000,
+    /* The longest wait for the old daemon to exit. The old guard kills that daemon if it is still
+     * running after 15 s. */
+    VACANCY_MS = 30000,
+    LEAVING_MS = 10000, /* the longest time that a daemon needs to hand over and exit */
     VACANCY_CHECK_MS = 200,
-    STATE_BYTES_PER_MS = 2000, /* far below the rate of a busy host */
+    /* The assumed speed of reading the saved state. Even a busy host is much faster. */
+    STATE_BYTES_PER_MS = 2000,
 };
 
 char *successor_name_ensemble(const struct mountd_options *o)
@@ -81,7 +87,9 @@ static void print_login_options(const struct fusefs_options *o, struct buf *out)
     free(lines);
 }
 
-/* Without the mount's ACL, any client could replace the files at the top of the subtree. */
+/* Returns an error message for a missing chroot, with a zkcli command that creates it. The command
+ * includes the mount's ACL, because otherwise any client could replace the files at the top of the
+ * subtree. */
 static char *describe_missing_chroot(const struct fusefs_options *o)
 {
     const char *hosts = o->shown_hosts;
@@ -141,7 +149,7 @@ int successor_state_ms(int state_fd)
     return fstat(state_fd, &state) == 0 ? (int)(state.st_blocks * 512 / STATE_BYTES_PER_MS) : 0;
 }
 
-/* ---- while the daemon serves: each check returns an obstacle, or NULL ------------------------- */
+/* ---- checks before a takeover: each returns the reason for a refusal, or NULL ---------------- */
 
 static void warn_of_dropped_acl(const struct successor *s, int state_fd)
 {
@@ -155,8 +163,9 @@ static void warn_of_dropped_acl(const struct successor *s, int state_fd)
     free(settings);
 }
 
-/* Returns the flags that are in effect, for the caller to free; NULL if they are unknown. The mount table lacks ro for an ordinary
- * user's mount, and in a mount namespace to which the mount was propagated. */
+/* Returns the mount flags that are in effect, for the caller to free, or NULL if they are unknown.
+ * The mount table alone is not reliable: it does not show ro for an ordinary user's mount, or in a
+ * mount namespace to which the mount was propagated. */
 static char *find_flags(const struct successor *s, int state_fd)
 {
     char *shown = geteuid() == 0 ? remount_find_in_table("/proc/self/mounts", s->mountpoint) : NULL;
@@ -188,7 +197,8 @@ static void *wait_for_lock(void *lock)
     return NULL;
 }
 
-/* Takes as many threads and descriptors as a daemon needs, and gives them back. */
+/* Checks that this process can create as many threads and descriptors as a daemon needs, by
+ * creating and then releasing them. */
 static char *check_resources(void)
 {
     enum { THREADS = 16, DESCRIPTORS = 32 };
@@ -220,7 +230,8 @@ static char *check_resources(void)
     return NULL;
 }
 
-/* Nobody would answer the successor's own calls on the mount. */
+/* Checks that the successor needs no file on the mount itself. During the takeover, no daemon would
+ * serve the successor's own requests for such a file. */
 static char *check_independence(const struct successor *s)
 {
     char *error = path_options_check(s->options, s->mountpoint, START_TAKEOVER);
@@ -252,7 +263,8 @@ static char *check_files(const struct successor *s)
     return NULL;
 }
 
-/* An outage is an obstacle too: the successor could not resume the session, nor read the cached values again. */
+/* Checks that the new options can connect to the ensemble. An outage also prevents a takeover,
+ * because the successor could neither resume the session nor read the cached values again. */
 static char *check_ensemble(const struct successor *s, int state_fd)
 {
     const struct mountd_options *o = s->options;
@@ -304,7 +316,9 @@ static char *check_host(const struct successor *s, int state_fd)
     return obstacle;
 }
 
-/* The guard talks to one successor at a time, so the slow checks run without a connection to it. *found and *fds are renewed. */
+/* Runs all checks for taking over from a running daemon, and returns the reason for a refusal, or
+ * NULL. The guard talks to one successor at a time, so this function disconnects from it during the
+ * slow checks. It then reconnects, and updates *found and *fds. */
 static char *check_running(const struct successor *s, enum holder_message *found,
                            struct holder_fds *fds)
 {
@@ -329,15 +343,18 @@ static char *check_running(const struct successor *s, enum holder_message *found
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
 
-/* Whether the caller says that another supervisor restarts a crashed daemon, so that a refusal saves the mount. Otherwise a refusal
- * would leave a dead mount. */
+/* Returns true if ZKFS_TAKEOVER=strict declares that a supervisor will restart a crashed daemon, so
+ * that refusing a takeover preserves the mount. Without such a supervisor, a refusal would leave a
+ * dead mount. */
 static bool is_strict(const struct successor *s)
 {
     const char *mode = getenv("ZKFS_TAKEOVER");
     return s->options->takeover && mode != NULL && strcmp(mode, "strict") == 0;
 }
 
-/* A strict takeover of a mount without a daemon. Only what differs is checked, so that a restart needs no server. */
+/* Runs the checks for a strict takeover of a mount whose daemon has exited. It checks only what
+ * differs from the old daemon's options, so that a plain restart works without a reachable
+ * server. */
 static char *check_vacant(const struct successor *s, enum fusefs_difference difference,
                           enum holder_message *found, struct holder_fds *fds)
 {
@@ -351,9 +368,10 @@ static char *check_vacant(const struct successor *s, enum fusefs_difference diff
     return obstacle;
 }
 
-/* ---- the commit ------------------------------------------------------------------------------- */
+/* ---- taking over the mount ------------------------------------------------------------------- */
 
-/* Whether the descriptor has become readable in that time. */
+/* Waits up to timeout_ms for fd to become readable, and returns true if it does. Meanwhile it keeps
+ * extending the deadline after which the guard would kill this process. */
 static bool await_readable(const struct successor *s, int fd, int timeout_ms)
 {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
@@ -366,8 +384,10 @@ static bool await_readable(const struct successor *s, int fd, int timeout_ms)
     return true;
 }
 
-/* The guard was killed after the request. If the daemon leaves all the same, only this process has the mount's descriptors. If it
- * stays, it has started another guard, through which it may leave for another successor. */
+/* Handles the case in which the old guard was killed after it had been sent HOLDER_TAKE. Returns
+ * true if the old daemon exits anyway, and this process is then the only holder of the mount's
+ * descriptors. A daemon that stays has started a new guard, through which it may hand the mount to
+ * a different successor. */
 static bool take_without_guard(const struct successor *s, struct holder_fds *fds, int daemon_fd)
 {
     close(fds->fd[HOLDER_LISTENER]);
@@ -381,7 +401,8 @@ static bool take_without_guard(const struct successor *s, struct holder_fds *fds
     return is_alone && poll(&(struct pollfd){ .fd = fds->fd[HOLDER_DEVICE] }, 1, 0) == 0;
 }
 
-/* Returns the process's control group if that is a systemd mount unit's in cgroup v2, or NULL. The caller frees it. */
+/* Returns the process's cgroup v2 control group if the group belongs to a systemd mount unit, or
+ * else NULL. The caller must free the result. */
 static char *find_mount_unit(pid_t pid)
 {
     char *path = xasprintf("/proc/%d/cgroup", (int)pid);
@@ -404,8 +425,10 @@ static char *find_mount_unit(pid_t pid)
     return group;
 }
 
-/* A successor starts in the control group of its caller, such as an upgrade job, and systemd would end it with that caller. So
- * it moves to the mount unit of its predecessor, with its guard and event helper. In the foreground it belongs to its caller. */
+/* Moves this process, its guard and its event helper into the systemd mount unit of the old daemon.
+ * A successor starts in the control group of the process that launched it, such as an upgrade job,
+ * and systemd would kill it together with that job. A successor that runs in the foreground stays
+ * in its launcher's group. */
 static void join_mount_unit(const struct successor *s, pid_t daemon)
 {
     char *group = daemon > 0 && !s->options->foreground ? find_mount_unit(daemon) : NULL;
@@ -430,7 +453,8 @@ static void join_mount_unit(const struct successor *s, pid_t daemon)
     free(group);
 }
 
-/* False if the mount has ended, or its daemon has not left. */
+/* Requests the mount from the old guard, and waits until the old daemon has exited. Returns false
+ * if the mount has ended or the daemon has not exited. */
 static bool take(const struct successor *s, enum holder_message found, struct holder_fds *fds)
 {
     int connection = fds->fd[HOLDER_CONNECTION];
@@ -500,7 +524,9 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         if (was_served || found == HOLDER_SERVED) {
             err = refuse(s, HOLDER_NONE, "its guard has ended, or does not answer", out);
         }
-        holder_close(out); /* otherwise the guard's deadline has just passed */
+        /* If no daemon was serving, the old guard has just stopped waiting for a successor, so the
+         * caller mounts anew. */
+        holder_close(out);
     }
     free(obstacle);
     return err;

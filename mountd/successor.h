@@ -3,8 +3,10 @@
 #define MOUNTD_SUCCESSOR_H
 
 /*
- * The successor's side of a takeover: decides whether a mount is continued, and gets it from its guard (holder.h). A running
- * daemon is asked to leave only when every check has passed.
+ * Implements the new daemon's side of a takeover, in which it continues an existing mount as the
+ * successor of the previous daemon. The module decides whether the mount can be continued, and
+ * obtains its descriptors from the mount's guard process (holder.h). A running daemon is told to
+ * exit only after every check has passed.
  */
 #include <stdbool.h>
 #include <sys/types.h>
@@ -18,30 +20,36 @@ struct successor {
     const struct mountd_options *options;
     const char *mountpoint; /* absolute */
     const char *ensemble;   /* see successor_name_ensemble */
-    struct guard *guard;    /* this process's own, not armed yet */
+    struct guard *guard;    /* this process's own guard, which is not armed yet */
     pid_t helper;           /* this process's event helper */
-    int signal_fd;          /* readable when the user interrupts */
+    int signal_fd;          /* becomes readable when the user interrupts the takeover */
 };
 
-/* Returns what identifies the mounted tree from one daemon to the next. The caller frees it. */
+/* Returns a string that identifies the mounted tree across daemons: the connection string, or the
+ * directory of an embedded server. The caller must free it. */
 char *successor_name_ensemble(const struct mountd_options *o);
 
-/* Takes the mount if it can be continued, once its daemon has left. Otherwise *out has no descriptors, and the mount is made
- * anew. 0; or -EINTR or -EBUSY, which are logged, and nothing has changed. */
+/* Takes over the existing mount if it can be continued, and returns 0 with its descriptors in *out
+ * once the old daemon has exited. If a new mount has to be made instead, it returns 0 with no
+ * descriptors in *out. If the takeover is interrupted or refused, it logs the reason and returns
+ * -EINTR or -EBUSY, and nothing has changed. */
 int successor_inherit(const struct successor *s, struct holder_fds *out);
 
-/* Begins a step in which a hang would keep other successors out. The guard kills this process unless it begins the next one, or serves, within
- * takeover_timeout and extra_ms. */
+/* Begins a named step of the takeover in which a hang would block other successors. This process's
+ * guard kills it unless it begins the next step, or starts to serve the mount, within
+ * takeover_timeout plus extra_ms. */
 void successor_begin_step(const struct successor *s, const char *name, int extra_ms);
 
-/* Returns the extra_ms of a step that reads the whole state. */
+/* Returns the extra time in milliseconds to pass to successor_begin_step for a step that reads the
+ * whole saved state. */
 int successor_state_ms(int state_fd);
 
 /* Explains an error of fusefs_connect or fusefs_try_connection. The caller frees the text. */
 char *successor_describe_connect_error(const struct fusefs_options *o, int err, int timeout_ms,
                                        const char *trouble);
 
-/* Closes the descriptors, and waits until the guard has closed its own. */
+/* Tells the old guard to exit, waits until it has closed its descriptors, and then closes the
+ * descriptors in fds. */
 void successor_release(struct holder_fds *fds);
 
 #endif
