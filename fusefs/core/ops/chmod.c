@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * chmod and chown with the option posix, and the chmod by which a write clears the set-uid and set-gid bits.
+ * Implements chmod and chown for the mount option posix, and the implicit chmod by which a write
+ * clears the set-uid and set-gid bits.
  *
- *      [store unwritten bytes] --> getACL, setACL --> fire a watch --> restart the SETATTR for its other attributes
+ *      store buffered data, if necessary --> getACL, setACL --> trigger a watch
+ *          --> restart the SETATTR for its other attributes
  *
- * A setACL fires no watch, so a second write tells the other mounts. It fires the watch that other clients are least likely to
- * have: a file's child watch, which leaves its version and time alone, or a directory's data watch. Without a server the call
- * returns, and that write is repeated until there is one.
+ * A setACL triggers no watch, so the mount makes a second write to notify the other mounts. That
+ * write triggers the watch that other clients are least likely to have set. For a file this is the
+ * child watch, which leaves the file's version and mtime unchanged, and for a directory it is the
+ * data watch. If no server is available, the system call returns, and the mount retries the second
+ * write until a server is back.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -39,11 +43,13 @@ enum { NOTIFY_TRIES_MAX = 5, NOTIFY_RETRY_MS = 500 };
 
 struct chmod {
     struct core *core;
-    struct deferred_op *deferred; /* owned; NULL: the request has been answered */
-    struct inode *inode;          /* referenced */
-    struct metadata wanted;       /* as of the last getACL */
-    bool is_for_write; /* it clears the privilege bits, and the request's own change is to follow */
-    bool has_changed;  /* a setACL was sent */
+    struct deferred_op *deferred; /* owned; NULL once the request is replied to or restarted */
+    struct inode *inode;          /* holds a reference */
+    struct metadata wanted;       /* the metadata to store, computed from the last getACL */
+    /* True if this chmod clears the set-uid and set-gid bits before a write, which the request
+     * still has to perform. */
+    bool is_for_write;
+    bool has_changed; /* a setACL was sent */
     int tries;
 };
 
@@ -90,7 +96,7 @@ static void chmod_end(struct chmod *c, int err)
     free(c);
 }
 
-/* ---- telling the other mounts -------------------------------------------------------------------------------------------- */
+/* ---- notifying the other mounts -------------------------------------------------------------- */
 
 static void notify_mounts(struct chmod *c);
 
@@ -111,7 +117,9 @@ static bool needs_server(int rc)
            rc == ZNOTREADONLY;
 }
 
-/* The metadata is stored in any case, and a mount that reads new bytes reads it with them. */
+/* Handles the result of the write that notifies other mounts of a chmod. A failure does not fail
+ * the chmod: the new mode and owner are already stored, and another mount reads them when it next
+ * reads new data of the file. */
 static void on_notified(void *arg, int rc)
 {
     struct chmod *c = arg;
@@ -193,9 +201,11 @@ void chmod_resume(struct core *core, struct inode *inode)
     }
 }
 
-/* ---- storing it ---------------------------------------------------------------------------------------------------------- */
+/* ---- storing the new mode and owner ---------------------------------------------------------- */
 
-/* The kernel raises no event for a call that fails with EINTR, so the mount reports the stored change as another host's. */
+/* Handles a chmod that was interrupted after its change had been stored. The kernel raises no
+ * inotify event for a call that fails with EINTR, so the mount reports the change as if another
+ * host had made it. */
 static void on_given_up_after_store(struct request *r)
 {
     const struct deferred_op *deferred = (const struct deferred_op *)r;
@@ -218,15 +228,18 @@ static void on_stored(void *arg, int err)
         end_request(c, err);
     } else {
         if (!c->inode->perms_known) {
-            c->inode->metadata.stored = c->wanted; /* it could not be read back */
+            /* The new ACL could not be read back, so assume the metadata that was sent. */
+            c->inode->metadata.stored = c->wanted;
         }
         c->deferred->r.on_given_up = on_given_up_after_store;
     }
     notify_mounts(c);
 }
 
-/* Another client's znode is shown as a file while it has no children, like a service without instances. A user who changes only
- * its owner, or the mode of an empty one, does not mean to take the x bits from the directory that it may become. */
+/* Returns true if the file should keep implicit search (x) permission, in case it later becomes a
+ * directory. A znode that another client created is shown as a file while it has no children, such
+ * as a service without instances. A user who changes only the owner of such a znode, or the mode of
+ * an empty one, does not intend to make the future directory unsearchable. */
 static bool may_be_parent(const struct metadata *stored, const struct op *op,
                           const struct Stat *stat)
 {
@@ -238,12 +251,14 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
 {
     struct chmod *c = arg;
     if (c->inode->dead || (c->inode->stat_known && now->stat->czxid != c->inode->stat.czxid)) {
-        return ESTALE; /* the kernel has checked the owner of another znode */
+        /* The znode was replaced, so the kernel's ownership check applied to a different znode. */
+        return ESTALE;
     }
     bool is_dir = c->inode->kind == INODE_DIR;
     const struct metadata stored = acl_metadata(now->acl);
     if (c->is_for_write && !posix_privilege_bits(stored.mode)) {
-        return -acl_combine(now->acl, now->acl, out); /* another client has cleared them */
+        /* Another client has already cleared the set-uid and set-gid bits. */
+        return -acl_combine(now->acl, now->acl, out);
     }
     c->wanted = posix_effective(c->core, stored, is_dir);
     if (c->is_for_write) {
@@ -257,7 +272,7 @@ static int edit_acl(void *arg, const struct zkc_result *now, struct ACL_vector *
         c->wanted.implies_search = may_be_parent(&stored, &c->deferred->op, now->stat);
     }
     if (perms_are_masked(now->acl) && !metadata_is_equal(&stored, &c->wanted)) {
-        return EACCES; /* servers mask an ACL for those who may not set it */
+        return EACCES; /* servers mask an ACL for clients that may not change it */
     }
     if (!c->has_changed && !metadata_is_equal(&stored, &c->wanted)) {
         c->has_changed = true;
@@ -282,7 +297,9 @@ static bool is_overwriting(const struct handle *h)
     return h->draft.is_dirty && h->draft.base != DRAFT_APPENDS;
 }
 
-/* Bytes that a writer has replaced must not become readable under a wider mode, so its buffer is stored first. */
+/* Starts the chmod or chown. If the change may let more users read the file while a writer is
+ * overwriting it, the writer's buffer is stored first. Otherwise the old contents would become
+ * readable under the new mode. */
 static void store_bytes_first(struct chmod *c)
 {
     const struct metadata old = posix_shown(c->core, c->inode);
@@ -321,7 +338,8 @@ bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
     if (deferred && has_unlink) {
-        deferred_unlink_flush(core, "/", on_unlinks_flushed, deferred); /* which stores this file */
+        /* Flushing the deferred unlinks also stores this file. */
+        deferred_unlink_flush(core, "/", on_unlinks_flushed, deferred);
     } else if (deferred) {
         struct chmod *c = xmalloc(sizeof(*c));
         *c = (struct chmod){ .core = core, .deferred = deferred, .inode = inode_ref(inode) };
@@ -330,7 +348,7 @@ bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
     return true;
 }
 
-/* ---- before a write ------------------------------------------------------------------------------------------------------ */
+/* ---- clearing set-uid and set-gid before a write --------------------------------------------- */
 
 static bool changes_bytes(const struct op *op)
 {
@@ -346,7 +364,8 @@ static bool changes_bytes(const struct op *op)
     }
 }
 
-/* The setACL has no requester: a successor would take it for a sign that the write itself has begun. */
+/* The setACL is deliberately not tied to the FUSE request. If it were, a daemon that takes over the
+ * mount would conclude that the write itself had already begun. */
 bool chmod_defers_write(struct request *r, const struct op *op)
 {
     struct core *core = r->core;

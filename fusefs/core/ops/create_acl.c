@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether the caller of an operation on names is bound by a former ACL (file/former_acl.h). */
+/* When the mount removes a znode with a restrictive ACL, it remembers that ACL for the next znode
+ * of the same name (file/former_acl.h). This file decides whether the remembered ACL applies to the
+ * process that creates the name. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -26,7 +28,8 @@ static struct inode *find_dir(const struct core *core, uint64_t ino)
     return dir && dir->kind == INODE_DIR && !dir->dead ? dir : NULL;
 }
 
-/* A file in memory has its ACL with it. That of a znode is read by the unlink or rename. */
+/* Remembers the ACL of an in-memory file that is about to be unlinked, renamed or replaced. For a
+ * file that has a znode, the unlink or rename reads the ACL itself. */
 static void note_memfile(const struct request *r, uint64_t ino, const char *name)
 {
     const struct inode *dir = find_dir(r->core, ino);
@@ -36,7 +39,9 @@ static void note_memfile(const struct request *r, uint64_t ino, const char *name
     }
 }
 
-/* An editor's swap file is stored when the editor ends. Another host may have removed the edited file by then. */
+/* When an editor creates a swap file, reads and remembers the ACL of the file being edited. The
+ * swap file is stored only when the editor exits, and another host may have removed the edited file
+ * by then. */
 static void note_edited(const struct request *r, const struct op *op)
 {
     struct core *core = r->core;
@@ -56,7 +61,9 @@ static void note_edited(const struct request *r, const struct op *op)
     }
 }
 
-/* Finds out whether the caller is known not to be in the remover's process. False: the operation is deferred. */
+/* Sets *is_other to true if the caller is known to be in a different process from `remover`, the
+ * thread that removed the file. Returns false if the operation has been deferred for a /proc
+ * query. */
 static bool is_other_process(struct request *r, const struct op *op, pid_t remover, bool *is_other)
 {
     const struct proc_query query = { .kind = PROC_QUERY_IS_SAME_PROCESS, .opener = remover };
@@ -67,7 +74,8 @@ static bool is_other_process(struct request *r, const struct op *op, pid_t remov
                         deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &process))) {
         return false;
     }
-    /* If only the remover cannot be seen, it has exited. */
+    /* If the caller is visible in /proc but the removing thread is not, that thread has exited, and
+     * the caller counts as another process. */
     *is_other = process != 0 && is_same != true;
     return true;
 }

@@ -3,8 +3,11 @@
 #define FUSEFS_CORE_OPS_CREATE_BARRIER_H
 
 /*
- * Defers operations that need a znode whose create is deferred (deferred_create.h, control_made.h): a lock, a rename, a
- * second writer, fsync, and the STATFS that umount(8) sends first. The other operations need not know of deferred creates.
+ * The mount delays creating the znode of a new file, so that the znode can appear together with its
+ * contents (deferred_create.h, control_made.h). This module makes an operation wait if it needs
+ * such a znode to exist. Examples are a lock, a rename, a second writer, fsync, and the STATFS that
+ * umount(8) sends before it unmounts. The code of the other operations therefore does not need to
+ * know about deferred creates.
  */
 #include <stdbool.h>
 
@@ -12,10 +15,12 @@ struct inode;
 struct op;
 struct request;
 
-/* Whether the operation has to wait. It is then deferred (deferred_op.h), and the caller has nothing more to do with it. */
+/* Returns true if the operation has to wait for a znode to be created. The operation is then
+ * restarted later (deferred_op.h), and the caller must not continue with it. */
 bool create_barrier_defers(struct request *r, const struct op *op);
 
-/* Does the same for a close that stores the inode. */
+/* Like create_barrier_defers, but for a close that is about to store the inode. Returns true if the
+ * close has to wait for the file's znode to be created. */
 bool create_barrier_defers_close(struct request *r, const struct op *op, struct inode *inode);
 
 #endif

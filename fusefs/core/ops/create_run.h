@@ -3,14 +3,20 @@
 #define FUSEFS_CORE_OPS_CREATE_RUN_H
 
 /*
- * Saves the round trips around the creates of `cp -r` or `tar -x`. The kernel looks a name up before it creates it, and a
- * lookup of an unlisted name normally asks the ensemble, in case the name's event is on its way. In a run, where one thread's
- * last lookups were each followed by an exclusive create, the listing answers. The create still decides.
+ * Saves round trips when a program such as `cp -r` or `tar -x` creates many files in a row.
  *
- * Such a create counts as a lock, so the listing must be complete as of the last one. Its own event has used up the child
- * watch; instead a read of the directory's Stat follows it in the same burst:
+ * The kernel looks up a name before it creates it. If the name is not in the cached listing, the
+ * mount normally queries the ensemble, in case the name's watch event is still on its way. A run is
+ * a series in which each lookup by one thread was followed by an exclusive create. During a run,
+ * the mount answers the lookup from the cached listing. This is safe because the create itself
+ * still fails if the name exists.
  *
- *      create a, exists DIR --> cversion counts only known changes --> lookup b: ENOENT --> create b, exists DIR ...
+ * An exclusive create counts as taking a lock, so the listing must be complete as of the latest
+ * create. That create has already triggered the directory's child watch, so the mount checks the
+ * listing by sending a read of the directory's Stat right after the create:
+ *
+ *      create a, exists DIR --> cversion counts only known changes --> lookup b: ENOENT
+ *          --> create b, exists DIR ...
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,28 +27,34 @@ struct inode;
 
 struct create_run {
     pid_t thread;
-    unsigned length;    /* creates so far */
-    bool has_lookup;    /* of an unlisted name, since the last create */
-    int64_t created_ms; /* monotonic; this and the following are of the last create */
-    uint64_t locks;     /* lockers.count after it */
+    unsigned length; /* the number of creates in the run so far */
+    bool has_lookup; /* an unlisted name has been looked up since the last create */
+    /* The monotonic time of the last create. The members below also describe the last create. */
+    int64_t created_ms;
+    uint64_t locks; /* the value of lockers.count after the last create */
     uint64_t ino;
     uint64_t dir;
-    int32_t cversion; /* of that directory, if its listing lacks nothing */
-    bool awaits_stat; /* of the directory */
-    bool is_complete; /* that has confirmed the cversion */
+    int32_t cversion; /* the cversion that `dir` must have if its cached listing is complete */
+    bool awaits_stat; /* a read of the directory's Stat is in flight */
+    bool is_complete; /* the directory's Stat has confirmed the expected cversion */
 };
 
-/* Records the lookup of a name that the directory's listing lacks. True: the listing may answer it. */
+/* Records the lookup of a name that is not in the directory's cached listing. Returns true if the
+ * lookup may fail with ENOENT without querying the ensemble. */
 bool create_run_note_lookup(struct core *core, pid_t thread, const struct inode *dir);
 
-/* Call this after requesting an exclusive create in dir. Returns whether that is part of a run. */
+/* Call this after sending an exclusive create in dir. If the create is part of a run (a series of
+ * creates by one thread), it sends a read of the directory's Stat and returns true. */
 bool create_run_note_request(struct core *core, pid_t thread, const struct inode *dir);
 
-/* Records the success of that create, once it has been counted as a lock. has_stat_read: the Stat is the next reply. */
+/* Records that an exclusive create has succeeded. Call it after the create has been counted as a
+ * lock. has_stat_read is true if the next reply will be the directory's Stat, which
+ * create_run_note_request requested. */
 void create_run_note_created(struct core *core, pid_t thread, const struct inode *inode,
                              bool has_stat_read);
 
-/* Whether this thread's run has just created the inode, so that the create's Stat may answer its fstat. */
+/* Returns true if this thread has just created the inode in a series of creates, so that its fstat
+ * can be answered from the Stat that the create returned. */
 bool create_run_has_created(const struct core *core, pid_t thread, const struct inode *inode);
 
 #endif

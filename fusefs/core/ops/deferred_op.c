@@ -17,7 +17,8 @@ static size_t string_bytes(const char *s)
     return s ? strlen(s) + 1 : 0;
 }
 
-/* Copies the bytes to *at, which it moves on. NULL stays NULL. */
+/* Copies the bytes to *at, advances *at past them, and returns the copy. Returns NULL if bytes is
+ * NULL. */
 static const void *put(char **at, const void *bytes, size_t len)
 {
     const void *copy = bytes ? memcpy(*at, bytes, len) : NULL;
@@ -73,7 +74,8 @@ bool deferred_op_await_store(struct request *r, const struct op *op, struct hand
     if (r->results && r->results->has_awaited_store) {
         return false;
     }
-    /* The wait is short, and a cached read must not fail with EINTR. */
+    /* A signal does not interrupt this wait, because the wait is short and a read from the cache
+     * must not fail with EINTR. */
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_STANDS);
     if (deferred) {
         deferred->results.has_awaited_store = true;

@@ -20,7 +20,7 @@
 
 enum { RETRY_MS = 200 };
 
-/* Returns the known file whose lock has this path, or NULL. */
+/* Given the path NAME.lock, returns the cached inode of the file NAME, or NULL. */
 static const struct inode *find_file(const struct core *core, const char *path)
 {
     char *name = names_locked_path(path);
@@ -35,13 +35,13 @@ bool lock_directory_guards_open_file(const struct core *core, const char *path)
     return file && inode_is_open(file);
 }
 
-/* ---- before the removal -------------------------------------------------------------------------------------------------- */
+/* ---- storing data before a lock directory is removed ----------------------------------------- */
 
 struct unlock {
     struct request *r;
     const char *path;
-    struct handle *writer; /* whose changes are being committed, or NULL */
-    int rc;                /* of the locked file's store */
+    struct handle *writer; /* the handle whose changes are being stored, or NULL */
+    int rc;                /* the result of storing the locked file */
     done_fn done;
     void *arg;
 };
@@ -53,7 +53,8 @@ static void end_unlock(void *arg)
     free(u);
 }
 
-/* Any directory may be a lock, so its removal first stores the appended lines, as the release of a lock does. */
+/* Stores all buffered appends before a directory is removed, as releasing a lock does. Any
+ * directory may be in use as a lock. */
 static void store_lines(struct unlock *u)
 {
     if (u->r->core->session.is_connected && u->rc == ZOK) {
@@ -63,8 +64,9 @@ static void store_lines(struct unlock *u)
     }
 }
 
-/* Returns the handle through which the thread that removes the lock has unstored changes of its file, or NULL. SQLite keeps its
- * database open, and does not always call fsync last. Two unknown callers may be the same thread. */
+/* Returns the handle in which the thread that removes the lock directory has unstored changes to
+ * the locked file, or NULL. SQLite keeps its database open, and does not always call fsync after
+ * its last write. Two callers with unknown thread ids are treated as the same thread. */
 static struct handle *find_locked_writer(const struct unlock *u)
 {
     const struct inode *file = find_file(u->r->core, u->path);
@@ -80,9 +82,11 @@ static struct handle *find_locked_writer(const struct unlock *u)
     return NULL;
 }
 
-/* A handle whose version cannot be stored fails as after a lost lock. SQLite would otherwise commit in vain with
- * synchronous=off, and write a journal of that version, which the next holder plays back over the present one. Appends build on no
- * version, and are retried. */
+/* Marks a handle whose changes cannot be stored as failed, as if it had lost a lock. Otherwise
+ * SQLite with synchronous=off would keep committing changes that are never stored, and would write
+ * a journal for that outdated version. The next lock holder would replay the journal over the
+ * current database. A handle that only appends is spared, because appends depend on no version and
+ * are retried. */
 static void fail_writer(struct handle *h)
 {
     if (h->draft.base != DRAFT_APPENDS) {
@@ -98,7 +102,9 @@ static bool is_refusal(int rc)
     return rc == ZBADVERSION || rc == ZNOAUTH || rc == ZKC_TOO_LARGE || errno_from_zk(rc) == EDQUOT;
 }
 
-/* As with flock, a store that fails does not keep the lock. The bytes stay in the handle, whose close reports the error. */
+/* Continues the removal of a lock directory after an attempt to store the locked file. As with
+ * flock, the lock is released even if storing failed. The data then stays in the handle, whose
+ * close reports the error. */
 static void on_locked_file_stored(void *arg, int rc)
 {
     struct unlock *u = arg;
@@ -143,7 +149,7 @@ void lock_directory_store_first(struct request *r, const char *path, done_fn don
     }
 }
 
-/* ---- a removal in doubt -------------------------------------------------------------------------------------------------- */
+/* ---- completing a removal whose outcome is unknown ------------------------------------------- */
 
 struct removal {
     struct core *core;
@@ -190,7 +196,8 @@ static void on_looked(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Only a writable server shows a delete that it has logged. */
+/* Checks whether the lock's znode still exists. The check waits for a writable server, because a
+ * read-only server may not show a delete that it has already logged. */
 static void look(void *arg, bool is_due)
 {
     struct removal *m = arg;

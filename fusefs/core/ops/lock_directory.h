@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_OPS_LOCK_DIRECTORY_H
 #define FUSEFS_CORE_OPS_LOCK_DIRECTORY_H
 
-/* The directory NAME.lock, which is the conventional lock of the file NAME. SQLite uses it with the VFS unix-dotfile. */
+/* Supports programs that lock a file NAME by creating the directory NAME.lock, as SQLite does with
+ * its unix-dotfile VFS. It also cleans up lock files such as git's. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -11,19 +12,23 @@
 struct core;
 struct request;
 
-/* Whether the path is the lock of a file that is open on this mount. */
+/* Returns true if the path is NAME.lock for a file NAME that is open on this mount. */
 bool lock_directory_guards_open_file(const struct core *core, const char *path);
 
-/* Stores what must precede any rmdir: the caller's changes of the locked file, and all appended lines. done gets the result of the
- * former. The kept request and the path must stay valid until then. */
+/* Stores the data that must reach ZooKeeper before an rmdir, which may release a lock. This data is
+ * the caller's changes to the file that the directory locks, and all buffered appends. The callback
+ * `done` receives the result of storing the locked file. The request and the path must stay valid
+ * until `done` is called. */
 void lock_directory_store_first(struct request *r, const char *path, done_fn done, void *arg);
 
-/* Completes a delete that is in doubt, in the background and however long the outage lasts. A znode with another czxid is
- * the next holder's, and stays. If the daemon ends first, it logs that the lock may remain. */
+/* Completes the delete of a lock whose outcome is unknown, retrying in the background for as long
+ * as the outage lasts. A znode with a different czxid belongs to the next lock holder, and is not
+ * deleted. If the daemon stops first, it logs that the lock may remain. */
 void lock_directory_finish_removal(struct core *core, const char *path, int64_t czxid);
 
-/* Removes the lock file that the request has just created, if a signal ends the caller before its open returns. git can remove its
- * lock only from then on. Call it before the reply. */
+/* Removes the lock file that the request has just created, if a signal kills the caller before its
+ * open returns. git can clean up its lock file only after the open has returned. Call this function
+ * before replying to the request. */
 void lock_directory_remove_if_abandoned(const struct request *r, const char *path, int64_t czxid);
 
 #endif

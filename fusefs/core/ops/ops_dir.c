@@ -17,8 +17,9 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Returns the directory in which op->name is to be changed; or answers why it may not be, and returns NULL. control_err is the
- * errno if the name is that of the control directory. */
+/* Returns the directory in which the operation creates or removes op->name. If the change is not
+ * allowed, it replies with an error and returns NULL. control_err is the errno to use if the name
+ * is that of the control directory. */
 static struct inode *begin_change(struct request *r, const struct op *op, int control_err)
 {
     struct inode *dir = ops_find(r, op->ino, precheck_write(r->core));
@@ -54,7 +55,8 @@ static void make_file(struct request *r, const struct op *op, struct inode *dir,
     }
 }
 
-/* A special file is never kept in memory, whatever its name. */
+/* Creates a symbolic link, FIFO, socket or device node. Its znode is always created at once, even
+ * if its name matches that of a scratch file. */
 static void make_special(struct request *r, const struct op *op)
 {
     if (!r->core->options->posix) {
@@ -90,12 +92,16 @@ void ops_mknod(struct request *r, const struct op *op)
 void ops_create(struct request *r, const struct op *op)
 {
     if (r->core->session.refuses_metadata) {
-        reply_err(r, EINVAL); /* a deferred create would fail only at close, which shells ignore */
+        /* Fail now, because a deferred create would fail only at close, and shells ignore errors
+         * from close. */
+        reply_err(r, EINVAL);
         return;
     }
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
     struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
-    int rc = ZOK; /* after a failure the create is sent at once, and reports its own */
+    /* If reading the parent's ACL fails, the result is ignored. The create is then sent at once,
+     * and reports its own error. */
+    int rc = ZOK;
     if (parent &&
         deferred_create_needs_acl(r->core, parent, create_acl_open_flags(r->core, parent, op)) &&
         !deferred_op_query_acl(r, op, parent, &rc)) {

@@ -31,14 +31,14 @@
 
 struct lookup {
     struct request r;
-    struct inode *dir;   /* referenced */
-    struct inode *child; /* referenced; what was read last, or NULL */
+    struct inode *dir;   /* holds a reference */
+    struct inode *child; /* a reference to the inode that was read last, or NULL */
     bool was_read;
     bool was_armed;
-    bool arms_dir; /* it has begun to arm its directory */
+    bool arms_dir; /* this lookup has begun to set watches on all entries of `dir` */
     bool had_readahead;
     bool had_perms_read;
-    bool was_refused; /* it exists, and that is all that we may know */
+    bool was_refused; /* the znode exists, but a read of it failed with ZNOAUTH */
     char name[];
 };
 
@@ -61,13 +61,15 @@ static void on_fetched(void *arg, int rc)
     lookup_go_on(l);
 }
 
-/* What the disk cache lacks is left out, as it is in an outage without one. */
+/* Continues a lookup after a read from the disk cache. If the disk cache lacks the information, the
+ * lookup proceeds without it, as it does in an outage without a disk cache. */
 static void on_fetched_from_disk(void *arg, int rc)
 {
     on_fetched(arg, rc == ZKC_OFFLINE ? ZOK : rc);
 }
 
-/* Holds it until the end: a directory that nobody holds is not kept armed. */
+/* Keeps a reference to the child until the lookup ends, and returns the child. If the child is a
+ * directory, the reference keeps the mount from dropping the watches on its entries. */
 static struct inode *hold_child(struct lookup *l, struct inode *child)
 {
     inode_ref(child);
@@ -76,7 +78,7 @@ static struct inode *hold_child(struct lookup *l, struct inode *child)
     return child;
 }
 
-/* ---- a directory that is not armed ------------------------------------------------------------------------------------- */
+/* ---- a directory whose entries are not watched yet (not armed) ------------------------------- */
 
 static void arm_child(struct lookup *l)
 {
@@ -103,9 +105,12 @@ static void on_passer_seen(void *arg, const struct proc_query *p)
     }
 }
 
-/* inotify_add_watch reaches the daemon only as a lookup, so a lookup arms its directory. The first few are exempt if their
- * system call cannot set a watch, and so are those that follow a summary. The first pass through a small directory arms it
- * together with the next lookup, so a path costs one round trip for each level. */
+/* Decides whether to arm the directory that the lookup has found, that is, to watch each of its
+ * entries. inotify_add_watch reaches the daemon only as a lookup, so a lookup normally arms the
+ * directory. The first few lookups are exempt if their system call cannot add a watch, and so are
+ * such lookups while the directory has a recent summary (dir_summary.h). A small directory that was
+ * exempted is armed together with the next lookup inside it, so resolving a path costs one round
+ * trip per level. */
 static void prepare_child(struct lookup *l)
 {
     struct core *core = l->r.core;
@@ -122,9 +127,10 @@ static void prepare_child(struct lookup *l)
     action_proc_query(core, query, on_passer_seen, l);
 }
 
-/* ---- answering --------------------------------------------------------------------------------------------------------- */
+/* ---- replying -------------------------------------------------------------------------------- */
 
-/* is_told: a watch tells when the name appears. */
+/* Replies that the name was not found, and frees the lookup. is_told is true if a watch will report
+ * the name's creation, in which case the kernel may cache a negative entry. */
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {
@@ -136,15 +142,17 @@ static void end_absent(struct lookup *l, bool is_told)
     lookup_free(l);
 }
 
-/* Whether whoever looks the node up is about to be let in or not by its mode. Else the mode can wait until somebody asks
- * for it, since opening a file does not. */
+/* Returns true if the lookup needs the inode's mode, because the mode is about to be used for a
+ * permission check. Otherwise the mode is fetched only when a program requests it, since opening a
+ * file does not need it. */
 static bool needs_mode(const struct core *core, const struct inode *inode)
 {
     return inode->kind != INODE_FILE || core->options->default_permissions ||
            core->options->allow_other;
 }
 
-/* There is such a znode: reads what else is needed of it, or answers. */
+/* Continues a lookup whose znode exists. It fetches whatever is still needed, or replies if nothing
+ * is missing. */
 static void go_on_found(struct lookup *l, struct inode *child)
 {
     struct core *core = l->r.core;
@@ -177,7 +185,7 @@ static void go_on_found(struct lookup *l, struct inode *child)
     lookup_free(l);
 }
 
-/* Answers from the cache, or reads the next thing that is missing. */
+/* Replies to the lookup from the cache, or fetches the next piece of missing information. */
 static void lookup_go_on(struct lookup *l)
 {
     struct core *core = l->r.core;
@@ -191,7 +199,7 @@ static void lookup_go_on(struct lookup *l)
     bool is_listed = !dir->dir.listing || listing_has(dir->dir.listing, l->name);
     bool is_unknown = !child || child->kind == INODE_UNKNOWN;
     if (l->arms_dir && (!child || child->kind != INODE_DIR)) {
-        l->arms_dir = false; /* the path ends here */
+        l->arms_dir = false; /* the child is not a directory, so the path ends here */
         fetch_arm(core, dir, on_fetched, l);
         return;
     }
@@ -217,7 +225,8 @@ static void lookup_go_on(struct lookup *l)
         l->had_readahead = true;
         return;
     }
-    /* What is not listed is most likely absent; but the notification of a name that somebody has just made may be on its way. */
+    /* Read the znode even if its name is not in the cached listing. It most likely does not exist,
+     * but another client may have just created it, and the watch event may still be on its way. */
     l->was_read = true;
     (is_listed ? fetch_node : fetch_value)(core, hold_child(l, child), on_fetched, l);
     if (dir->dir.arms_on_lookup && is_connected) {
@@ -227,7 +236,7 @@ static void lookup_go_on(struct lookup *l)
     }
 }
 
-/* Answers with a control file or directory; found may be NULL. */
+/* Replies to a lookup with a control file or control directory, or with ENOENT if found is NULL. */
 static void reply_control(struct request *r, struct inode *found)
 {
     struct fuse_entry_param e;

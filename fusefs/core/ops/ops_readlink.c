@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* READLINK. The kernel does not cache a link's target, so every path walk sees the present one. */
+/* Handles READLINK. The kernel does not cache a link's target, so every path walk sees the current
+ * target. */
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 static void reply_target(struct request *r, const struct value *target)
 {
     if (target->len == 0 || target->len >= PATH_MAX || memchr(target->bytes, 0, target->len)) {
-        reply_err(r, EIO); /* another client has stored what cannot be a path */
+        reply_err(r, EIO); /* another client has stored data that is not a valid path */
     } else {
         reply_bytes(r, target->bytes, target->len);
     }
@@ -29,7 +30,8 @@ void ops_readlink(struct request *r, const struct op *op)
         reply_err(r, err);
         return;
     }
-    /* A link that was replaced after its lookup keeps its target for that path walk. */
+    /* If the link was replaced after its lookup, the path walk that is in progress still gets the
+     * old target. */
     bool is_current =
         inode->dead ||
         (inode->value && (watch_has_data(inode->watch) || !core->session.is_connected));

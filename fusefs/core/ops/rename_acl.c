@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The ACL of a rename's target. A setData keeps the target's znode, and with it its ACL, metadata and watchers. Where that would
- * expose the bytes or change their mode, the multi deletes the target and creates it again.
+ * Decides which ACL the target of a rename gets. A rename onto an existing file normally uses
+ * setData, which keeps the target's znode together with its ACL, metadata and watchers. If that
+ * would expose the source's data or change its mode, the rename's multi deletes the target and
+ * creates it again instead.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -26,15 +28,18 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* Whether bytes with this ACL must not go into a znode with the target's. A plain copy has no ACL, or the default one, and
- * takes whatever the target has. */
+/* Returns true if data that is protected by `acl` would be exposed in a znode with the ACL
+ * `target`. A plain copy of a file has no ACL or the default ACL, and can take whatever ACL the
+ * target has. */
 static bool would_expose(const struct core *core, const struct ACL_vector *acl,
                          const struct ACL_vector *target)
 {
     return perms_protect(core, acl) && !perms_are_within(target, acl);
 }
 
-/* An ACL that was set on a scratch file applies even if it is wider, since rsync -X restores ACLs that way. */
+/* Returns true if the target must take over the permissions in the source's ACL. An ACL that was
+ * set explicitly on a scratch file applies even if it is more permissive than the target's, because
+ * rsync -X restores ACLs that way. */
 static bool moves_grants(const struct rename *n)
 {
     if (n->from_scratch && memfile_has_own_acl(n->from->memfile)) {
@@ -44,8 +49,9 @@ static bool moves_grants(const struct rename *n)
     return would_expose(n->r.core, &n->from_acl, &n->to_acl);
 }
 
-/* Whether the source's metadata needs a new znode. A file that not everybody may read always gets one: the target's mode may
- * have changed since it was read, and descriptors that were opened under an earlier mode would see the bytes. */
+/* Returns true if the target's znode must be created again to carry the source's mode and owner. A
+ * file that is not world-readable always gets a new znode. The target's mode may have changed since
+ * it was read, and descriptors that were opened under an earlier mode would see the new data. */
 static bool moves_metadata(const struct core *core, const struct ACL_vector *source,
                            const struct ACL_vector *target)
 {
@@ -59,7 +65,9 @@ static bool moves_metadata(const struct core *core, const struct ACL_vector *sou
     return m.state != METADATA_NONE && !acl_has_same_metadata(source, target);
 }
 
-/* Plans how the source's bytes overwrite a znode. On entry, *replaces says whether the grants move. Returns 0 or an errno. */
+/* Plans how the source's data overwrites an existing znode. On entry, *replaces says whether the
+ * target must take over the source's permissions. On return, it says whether the znode must be
+ * created again, with the ACL in *out. Returns 0 or an errno. */
 static int plan_overwrite(const struct core *core, const struct ACL_vector *source,
                           const struct ACL_vector *target, bool *replaces, struct ACL_vector *out)
 {
@@ -72,7 +80,8 @@ static int plan_overwrite(const struct core *core, const struct ACL_vector *sour
     return *replaces ? -acl_combine(grants, keeps_metadata ? target : source, out) : 0;
 }
 
-/* Sets from_acl to the ACL that a scratch file's znode would get; empty for the default one. Returns 0 or ENOMEM. */
+/* Sets from_acl to the ACL that the scratch file's znode would get, or leaves it empty if that is
+ * the default ACL. Returns 0 or ENOMEM. */
 static int take_scratch_acl(struct rename *n)
 {
     const struct ACL_vector *acl = &n->from->memfile->acl;
@@ -84,7 +93,8 @@ static int take_scratch_acl(struct rename *n)
     return acl->count > 0 ? -acl_copy(acl, &n->from_acl) : 0;
 }
 
-/* The target has no znode. If the source has one, rename_plan_tree_acls follows. */
+/* Plans the ACL for a rename whose target does not exist yet, and returns 0 or an errno. If the
+ * source has a znode, rename_plan_tree_acls completes the plan afterwards. */
 static int plan_create(struct rename *n)
 {
     if (perms_are_masked(&n->from_acl)) {
@@ -112,7 +122,8 @@ int rename_plan_acls(struct rename *n)
         return plan_create(n);
     }
     if (n->is_dir) {
-        former_acl_note(core, n->to->path, &n->to_acl, n->r.thread); /* the multi deletes it */
+        /* Remember the target's ACL, because the multi deletes the target. */
+        former_acl_note(core, n->to->path, &n->to_acl, n->r.thread);
         return 0;
     }
     if (!n->from_scratch && !(n->flags & RENAME_EXCHANGE)) {
@@ -121,7 +132,7 @@ int rename_plan_acls(struct rename *n)
     n->replaces_to = moves_grants(n);
     err = plan_overwrite(core, &n->from_acl, &n->to_acl, &n->replaces_to, &n->to_new_acl);
     if (n->replaces_to && stat_is_ephemeral(&n->to->stat)) {
-        return EPERM; /* it belongs to the session that made it */
+        return EPERM; /* an ephemeral znode belongs to its session, and cannot be recreated */
     }
     if (!err && (n->flags & RENAME_EXCHANGE)) {
         n->replaces_from = would_expose(core, &n->to_acl, &n->from_acl);
@@ -130,14 +141,17 @@ int rename_plan_acls(struct rename *n)
     return err;
 }
 
-/* ---- a source that is created again -------------------------------------------------------------------------------------- */
+/* ---- a source whose znodes are recreated under the new name ---------------------------------- */
 
 static char *new_path(const struct rename *n, const struct subtree_node *node)
 {
     return xasprintf("%s%s", n->to->path, node->path + strlen(n->tree->nodes[0]->path));
 }
 
-/* create_acl.c has only decided whether the target's own name binds the caller. Below it, the thread decides. */
+/* Gives a moved znode the ACL that is remembered for its new path (former_acl.h), if that ACL
+ * applies to the caller. Returns 0 or an errno. create_acl.c has checked this only for the rename's
+ * target itself. For paths below the target, the caller's thread id is compared with that of the
+ * thread that removed the path. */
 static int apply_former_acl(struct rename *n, struct subtree_node *node)
 {
     struct core *core = n->r.core;
@@ -184,7 +198,8 @@ void rename_update_former_acls(const struct rename *n)
     }
     former_acl_forget(n->r.core, n->to->path);
     if (scratch_is_lock(n->r.core, inode_name(n->from))) {
-        former_acl_forget(n->r.core, n->from->path); /* it had the ACL of its original */
+        /* The ACL remembered for NAME.lock was only borrowed from the file NAME. */
+        former_acl_forget(n->r.core, n->from->path);
     }
     for (size_t i = 1; n->tree && i < n->tree->count; i++) {
         char *path = new_path(n, n->tree->nodes[i]);
@@ -193,12 +208,12 @@ void rename_update_former_acls(const struct rename *n)
     }
 }
 
-/* ---- to a directory's data ----------------------------------------------------------------------------------------------- */
+/* ---- renaming a file onto a directory's data file -------------------------------------------- */
 
 struct data_rename {
     struct request r;
     char *dir;             /* owned */
-    struct ACL_vector acl; /* owned; of the source */
+    struct ACL_vector acl; /* owned; the ACL of the rename's source */
 };
 
 static void data_rename_end(struct data_rename *d, int err)
@@ -244,7 +259,7 @@ static void on_source_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Whether a user who may not read the file may be able to read the directory's data. */
+/* Returns true if a user who may not read the file might be able to read the directory's data. */
 static bool is_data_mode_wider(const struct core *core, const struct inode *file,
                                const struct inode *dir)
 {

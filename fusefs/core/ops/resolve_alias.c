@@ -15,7 +15,8 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/listing.h"
 
-/* Returns a copy of the name that has this alias, or NULL. Only names with the alias's prefix are hashed. */
+/* Returns a copy of the name in the listing that has this alias, or NULL. Only the names that begin
+ * with the alias's prefix are hashed for the comparison. */
 static char *find_name(const struct listing *names, const char *alias, int name_max)
 {
     char *prefix = xstrndup(alias, alias_prefix_len(alias));
@@ -32,7 +33,8 @@ static char *find_name(const struct listing *names, const char *alias, int name_
     return found;
 }
 
-/* Sets *out to the znode name if name is the alias of one. False: the request has been answered or deferred. */
+/* If `name` is the alias of a znode, sets *out to the znode's real name. Returns false if the
+ * request has been replied to or deferred. */
 static bool resolve(struct request *r, const struct op *op, uint64_t ino, const char *name,
                     char **out)
 {

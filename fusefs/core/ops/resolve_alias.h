@@ -2,10 +2,14 @@
 #ifndef FUSEFS_CORE_OPS_RESOLVE_ALIAS_H
 #define FUSEFS_CORE_OPS_RESOLVE_ALIAS_H
 
-/* Replaces aliases (alias.h) in a FUSE operation by znode names, so that the operations see only those. */
+/* The mount shows a znode whose name is too long under a shorter alias (alias.h). This module
+ * replaces the aliases in a FUSE operation with the real znode names, so that the handlers never
+ * see an alias. */
 #include "fusefs/core/ops/ops.h"
 
-/* Runs fn on the operation, with its aliases resolved. An alias of no znode fails with ENOENT, or with EINVAL as a new name. */
+/* Calls fn on the operation, with each alias replaced by the real znode name. If an alias matches
+ * no znode, a lookup, unlink or rmdir fails with ENOENT, and any other operation fails with
+ * EINVAL. */
 void resolve_alias_run(struct request *r, const struct op *op, op_fn *fn);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sets the attribute user.zk.kind. */
+/* Implements setting the attribute user.zk.kind, which turns a file into a directory or a directory
+ * into a file. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -19,9 +20,9 @@
 
 struct turn {
     struct request r;
-    struct inode *inode; /* referenced */
+    struct inode *inode; /* holds a reference */
     char *path;          /* owned */
-    int64_t czxid;       /* of the life that is meant; 0: not known yet */
+    int64_t czxid; /* identifies the znode to change, in case its path is reused; 0 if unknown */
     enum inode_kind kind;
     struct zk_write write;
 };
@@ -34,7 +35,7 @@ static void turn_end(struct turn *t, int err)
     free(t);
 }
 
-/* Returns the live inode of the znode that was meant; NULL: it is gone. */
+/* Returns the live inode of the znode that the request refers to, or NULL if that znode is gone. */
 static struct inode *find_live(struct turn *t)
 {
     struct inode *live = core_find_path(t->r.core, t->path);
@@ -45,7 +46,7 @@ static struct inode *find_live(struct turn *t)
     return is_known && live->stat.czxid == t->czxid ? live : NULL;
 }
 
-/* Answers the request with this id, unless that has been done. */
+/* Replies with success to the request with this id, unless it has already been replied to. */
 static void end_invalidation(struct core *core, uint64_t id)
 {
     list_for_each (l, &core->requests.waiting) {
@@ -63,9 +64,10 @@ static void on_invalidation_timeout(void *arg, bool is_due)
     turn_end(arg, 0);
 }
 
-/* While the kernel caches the file's entry it answers a mkdir below with ENOTDIR itself, so the reply waits for the
- * invalidation. That needs the directory's lock, whose holder may wait for the caller's inode lock; the timer breaks the
- * deadlock. */
+/* Invalidates the kernel's entry for a file that has become a directory, and then replies. The
+ * reply has to wait, because while the kernel caches the old entry, it fails a mkdir below that
+ * path with ENOTDIR. The invalidation needs the parent directory's lock, whose holder may be
+ * waiting for the caller's inode lock. The timer breaks that deadlock. */
 static void invalidate_then_end(struct turn *t, struct inode *file)
 {
     enum { INVALIDATION_TIMEOUT_MS = 1000 };

@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_OPS_XATTR_H
 #define FUSEFS_CORE_OPS_XATTR_H
 
-/* What ops_xattr.c shares with the attributes that have files of their own. */
+/* Declares the interface between the handlers for extended attributes (ops_xattr.c) and the source
+ * files that implement individual attributes. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -12,31 +13,42 @@ struct buf;
 struct op;
 struct request;
 
-/* ops_xattr.c: answers a getxattr or listxattr whose buffer has this size; 0 asks for the length. Frees the text. */
+/* Replies to a getxattr or listxattr whose buffer has the given size, and frees the text. A size of
+ * 0 requests only the length. Defined in ops_xattr.c. */
 void xattr_reply(struct request *r, int err, struct buf *take_text, size_t size);
 
-/* xattr_data.c: finds out whether the directory has user.zk.data. False: the operation is deferred. */
+/* Sets *exists to whether the directory has the attribute user.zk.data. Returns false if the
+ * operation has been deferred until the znode is read. Defined in xattr_data.c. */
 bool xattr_data_exists(struct request *r, const struct op *op, struct inode *dir, bool *exists);
-/* xattr_data.c: answers a getxattr or setxattr of it. */
+/* These two functions handle getxattr and setxattr for user.zk.data. Defined in xattr_data.c. */
 void xattr_data_get(struct request *r, const struct op *op, struct inode *dir);
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir);
 
-/* An attribute of the mount or of a lock. Both functions answer the request. */
+/* An extended attribute that describes the mount or a lock. Both `get` and `set` reply to the
+ * request. */
 struct xattr_local {
     const char *name;
     void (*get)(struct request *r, const struct op *op);
-    void (*set)(struct request *r, const struct op *op); /* NULL: read-only */
+    void (*set)(struct request *r, const struct op *op); /* NULL if the attribute is read-only */
 };
 
-/* xattr_local.c: returns the attribute of this name, or NULL. */
+/* Returns the attribute with this name, or NULL if there is none. Defined in xattr_local.c. */
 const struct xattr_local *xattr_local_find(const char *name);
 
-/* xattr_room.c: answers a getxattr of user.zk.room. */
+/* Handles a getxattr of user.zk.room. Defined in xattr_room.c. */
 void xattr_room_get(struct request *r, const struct op *op);
 
-/* set_kind.c: makes the inode's znode an INODE_DIR or INODE_FILE, and answers. An empty znode gets null or empty data, which
- * every mount sees. One with data keeps them, and changes its kind on this mount only. EPERM: see access.h; ENOTEMPTY: it has children; EBUSY: it is
- * the root, or matches dirs=; ENOTDIR: an ephemeral cannot be a directory. The inode is replaced, which raises events. */
+/*
+ * Turns the inode's znode into a directory (INODE_DIR) or a file (INODE_FILE), and replies. An
+ * empty znode gets null data for a directory or empty data for a file, so every mount sees the
+ * change. A znode with data keeps its data, and changes its kind only on this mount. The inode is
+ * replaced, which raises inotify events. Defined in set_kind.c.
+ *
+ * The request fails with EPERM if access_check_owner refuses the caller (access.h), and with
+ * ENOTEMPTY if the znode has children. It fails with EBUSY for the root, or if a path that matches
+ * the option `dirs` is to become a file. It fails with ENOTDIR if an ephemeral znode with data is
+ * to become a directory.
+ */
 void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind);
 
 #endif

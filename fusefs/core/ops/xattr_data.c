@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The attribute user.zk.data: the data of a directory's znode. A directory with null data does not have it. */
+/* Implements the attribute user.zk.data, which holds the data of a directory's znode. A directory
+ * with null data does not have the attribute. */
 #include <errno.h>
 #include <linux/limits.h>
 #include <stdlib.h>
@@ -28,7 +29,9 @@ static bool is_current(const struct core *core, const struct inode *dir)
            (watch_has_data(dir->watch) || !core->session.is_connected);
 }
 
-/* Returns true with *err 0 if dir->value is the data, or NULL for null data. False: the operation is deferred. */
+/* Makes sure that the directory's data is cached. Returns false if the operation has been deferred
+ * for a read. Otherwise it returns true and sets *err. If *err is 0, dir->value holds the data, or
+ * is NULL for null data. */
 static bool load(struct request *r, const struct op *op, struct inode *dir, int *err)
 {
     int rc = ZOK;
@@ -46,12 +49,14 @@ bool xattr_data_exists(struct request *r, const struct op *op, struct inode *dir
     if (!(is_current(r->core, dir) && dir->stat.dataLength > 0) && !load(r, op, dir, &err)) {
         return false;
     }
-    /* If that is unknown the attribute is listed, and reading it reports the error. */
+    /* If the data could not be read, list the attribute anyway. A later getxattr then reports the
+     * error. */
     *exists = err || !dir->dir.has_null_data;
     return true;
 }
 
-/* If not, the request has been answered. */
+/* Returns true if the caller has the wanted access to the directory's data. Otherwise it replies
+ * with an error and returns false. */
 static bool is_allowed(struct request *r, const struct inode *dir, unsigned wanted)
 {
     int err = access_check_data(r, dir, wanted);
@@ -84,13 +89,13 @@ void xattr_data_get(struct request *r, const struct op *op, struct inode *dir)
 
 struct data_write {
     struct request r;
-    struct inode *dir; /* referenced */
+    struct inode *dir; /* holds a reference */
 };
 
 static void on_set(void *arg, int rc)
 {
     struct data_write *w = arg;
-    if (rc != ZOK) { /* cp -a and mv do not report it */
+    if (rc != ZOK) { /* log the failure, because cp -a and mv do not report it */
         action_log_failure(w->r.core, LOG_WARN, "xattr", failure_from_zk(rc), w->dir->path,
                            "cannot set user.zk.data path=%s", w->dir->path);
     }
@@ -110,7 +115,8 @@ void xattr_data_set(struct request *r, const struct op *op, struct inode *dir)
     if (!err && (op->flags & (v ? XATTR_CREATE : XATTR_REPLACE))) {
         reply_err(r, v ? EEXIST : ENODATA);
     } else if (v && v->len == op->size && memcmp(v->bytes, bytes, v->len) == 0) {
-        reply_err(r, 0); /* a repeated restore wakes no watcher */
+        /* Skip writing unchanged data, so that a repeated restore triggers no watch. */
+        reply_err(r, 0);
     } else {
         struct data_write *w = request_keep(r, sizeof(*w), REQUEST_CHANGES);
         if (w) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The extended attributes that describe this mount or its locks, and not a znode. They are not listed, so that no copy gets them. */
+/* Implements the extended attributes that describe this mount or its locks, and not a znode.
+ * listxattr omits them, so that programs do not copy them along with a file. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -19,9 +20,10 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* ---- locks --------------------------------------------------------------------------------------------------------------- */
+/* ---- locks ----------------------------------------------------------------------------------- */
 
-/* Returns the lock that the caller holds on the file. NULL: the request has been answered. */
+/* Returns the lock that the caller holds on the file. If there is none, it replies with an error
+ * and returns NULL. */
 static struct lock *find_lock(struct request *r, const struct op *op)
 {
     struct inode *inode = ops_find(r, op->ino, 0);
@@ -65,7 +67,9 @@ static void on_lease_checked(void *arg, const struct zkc_result *result)
     free(lease);
 }
 
-/* Checks the lock's entry in a multi, which a quorum commits. A server that has lost its leader still answers reads. */
+/* Handles a getxattr of user.zk.lease by checking that the lock's znode still exists. The check is
+ * sent as a multi, which a quorum must commit. A plain read would not do, because a server that has
+ * lost its leader still answers reads. */
 static void get_lease(struct request *r, const struct op *op)
 {
     struct lock *l = find_lock(r, op);
@@ -91,7 +95,7 @@ static void get_lease(struct request *r, const struct op *op)
     free(entry);
 }
 
-/* ---- the mount ----------------------------------------------------------------------------------------------------------- */
+/* ---- the mount ------------------------------------------------------------------------------- */
 
 static void reply_flag(struct request *r, int err, size_t size)
 {
@@ -137,7 +141,8 @@ static void on_sync_committed(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Replies once the mount shows all that the ensemble had committed, as the grant of a lock does. */
+/* Handles a getxattr of user.zk.sync. It replies once the mount shows every change that the
+ * ensemble had committed before the call, which is also what acquiring a lock guarantees. */
 static void get_sync(struct request *r, const struct op *op)
 {
     if (r->core->phase != CORE_SERVING) {
@@ -157,7 +162,9 @@ static bool is_appender(const struct handle *h)
     return h->is_writable && h->writer.appends;
 }
 
-/* An appender counts between its lines too, although all of them may be stored. */
+/* Handles a getxattr of user.zk.writing, which exists while the file is being written on this
+ * mount. A file that is open for appending always counts, even if all its lines so far have been
+ * stored. */
 static void get_writing(struct request *r, const struct op *op)
 {
     const struct inode *inode = ops_find(r, op->ino, 0);
@@ -175,7 +182,8 @@ static void get_quiet(struct request *r, const struct op *op)
     }
 }
 
-/* The mark needs no server, and no permission in the ensemble. */
+/* Handles a setxattr of user.zk.quiet. The mark is local to this mount, so setting it needs neither
+ * a server nor any ZooKeeper permission. */
 static void set_quiet(struct request *r, const struct op *op)
 {
     bool is_one = op->size == 1 && *(const char *)op->bytes == '1';

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* user.zk.room: what a directory's hard quota still allows. A chroot hides the znodes of quotas from programs. */
+/* Implements the attribute user.zk.room, which shows how much of a directory's hard quota is left.
+ * Programs cannot always read the quota's znodes themselves, because a chroot hides them. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -20,15 +21,19 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Only a refusal shows that the servers have enforceQuota, and a restart can change that. */
+/* How long the mount assumes that quotas are enforced after a write was refused for exceeding one.
+ * Only such a refusal shows that the servers have enforceQuota set, and a server restart can change
+ * the setting. */
 enum { ENFORCED_FOR_MS = 60000 };
 
 struct room {
     struct request r;
     size_t size;
-    char *path;  /* owned; the server's. It loses a name for each znode without limits */
-    int pending; /* reads of limits */
-    int rc;      /* of the nearest limits; ZNONODE: none so far */
+    /* The owned path of the directory on the server, including the chroot. Its last component is
+     * removed each time that the path turns out to have no quota. */
+    char *path;
+    int pending; /* the number of reads of quota limits in flight */
+    int rc;      /* the result of reading the nearest quota; ZNONODE until one is found */
     struct quota_limits limits;
 };
 
@@ -98,7 +103,8 @@ void xattr_room_get(struct request *r, const struct op *op)
         return;
     }
     const char *chroot = strchr(r->core->options->hosts, '/');
-    if (dir->kind != INODE_DIR || (!chroot && !dir->path[1])) { /* the root can have no quota */
+    /* The root of the ZooKeeper tree cannot have a quota. */
+    if (dir->kind != INODE_DIR || (!chroot && !dir->path[1])) {
         reply_err(r, ENODATA);
         return;
     }
