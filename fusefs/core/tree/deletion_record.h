@@ -3,14 +3,19 @@
 #define FUSEFS_CORE_TREE_DELETION_RECORD_H
 
 /*
- * Infers which txn deleted a name, in order to detect renames: a rename is a txn that deletes one name and creates or sets
- * another. A directory's Stat has only the last txn that changed its entries (pzxid), and the count of such changes
- * (cversion). That txn is known to have deleted a name if, since the previous listing:
+ * Infers which transaction deleted a directory entry. The mount needs this to detect renames,
+ * because a rename is a transaction that deletes one name and creates or sets another.
  *
- *      cversion + 1   a name was deleted
- *      cversion + 2   one was deleted and one created, and the directory's watch fired before the znode's: so the create came
- *                     first, or in the same txn
- *      cversion + 2   the listing is unchanged: a name was created and deleted unseen
+ * A directory's Stat holds only the last transaction that changed its entries (pzxid) and the
+ * number of such changes (cversion). That last transaction is known to have deleted a name in the
+ * following cases, each compared with the previous listing:
+ *
+ *      cversion + 1   One name was deleted.
+ *      cversion + 2   One name was deleted and one was created, and the directory's watch fired
+ *                     before the deleted znode's watch. So the create came first, or was in the
+ *                     same transaction.
+ *      cversion + 2   The listing is unchanged, so a name was created and deleted again before
+ *                     the mount saw it.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -19,19 +24,23 @@ struct inode;
 struct inode_table;
 struct Stat;
 
-/* Of a directory. */
+/* The changes to a directory's entries since the directory was last listed. */
 struct deletion_record {
-    int32_t cversion;  /* when its names were read last */
-    unsigned count;    /* names that have gone since */
-    uint64_t ino;      /* node id of the last of them */
-    unsigned come;     /* names that have come since */
-    unsigned replaced; /* files that were deleted and created again since; not in those counts */
-    int64_t zxid;      /* the last txn that is known to have deleted a name; 0: none */
+    int32_t cversion; /* the directory's cversion at the last listing */
+    unsigned count;   /* the number of entries deleted since the last listing */
+    uint64_t ino;     /* the node id of the most recently deleted entry */
+    unsigned come;    /* the number of entries created since the last listing */
+    /* The number of files that were deleted and created again since the last listing. They are not
+     * included in `count` or `come`. */
+    unsigned replaced;
+    int64_t zxid; /* the last transaction known to have deleted an entry, or 0 */
 };
 
-/* Notes that the inode, which is about to die, has gone from its directory. */
+/* Records in the parent directory that the inode has been deleted. Call it before the inode is
+ * marked dead. */
 void deletion_record_note(const struct inode *gone);
-/* Finds the txn of what has gone, if it can, once the names have been read again. */
+/* Determines which transaction deleted an entry of the directory, if the new Stat allows that, and
+ * resets the counts. Call it after the directory has been listed again. */
 void deletion_record_resolve(const struct inode_table *t, struct inode *dir,
                              const struct Stat *stat);
 

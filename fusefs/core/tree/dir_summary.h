@@ -3,9 +3,13 @@
 #define FUSEFS_CORE_TREE_DIR_SUMMARY_H
 
 /*
- * What stat needs of the entries of a directory that is not armed: its link count and its mtime depend on them. They are read
- * once and without watches, so that `ls -l` of the parent does not make the mount follow them. No watch reports that an entry
- * has become a directory, so a summary expires.
+ * A directory summary holds what stat(2) needs to know about the entries of a directory that is not
+ * armed, which means that the mount does not watch each of its entries. The directory's link count
+ * and mtime depend on its entries.
+ *
+ * The entries are read once, without watches, so that `ls -l` of the parent does not make the mount
+ * track all of them. A summary expires after a while, because no watch reports that an entry has
+ * become a directory.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,21 +18,25 @@ struct inode;
 struct listing;
 
 struct dir_summary {
-    struct listing *names; /* counted; those that were read; NULL: there is no summary */
-    int64_t read_ms;       /* monotonic */
+    /* A counted reference to the listing whose entries were read, or NULL if there is no
+     * summary. */
+    struct listing *names;
+    int64_t read_ms; /* the monotonic time at which the summary was made */
     unsigned subdirs;
-    unsigned reads; /* since it was last cleared */
+    unsigned reads; /* how many summaries were made since the last dir_summary_clear */
 };
 
 void dir_summary_set(struct dir_summary *s, struct listing *names, unsigned subdirs,
                      int64_t now_ms);
 void dir_summary_clear(struct dir_summary *s);
 
-/* Whether there is one that has not expired. */
+/* Returns true if a summary exists and has not expired. */
 bool dir_summary_is_recent(const struct dir_summary *s, int64_t now_ms);
-/* Whether the directory also has the same names as then, and they are watched. */
+/* Returns true if the directory's summary has not expired, its listing has not changed since the
+ * summary was made, and the directory is still watched. */
 bool dir_summary_is_current(const struct inode *dir, int64_t now_ms);
-/* Whether the directory is needed so often that arming it is cheaper than another summary. */
+/* Returns true if the directory has been summarized so often that watching each of its entries
+ * (arming it) is cheaper than making another summary. */
 bool dir_summary_is_exhausted(const struct dir_summary *s);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_TREE_DIRECTORY_H
 #define FUSEFS_CORE_TREE_DIRECTORY_H
 
-/* The part of struct inode that caches a directory. */
+/* Defines the part of struct inode that holds the cached state of a directory. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,38 +15,52 @@ struct inode;
 struct listing;
 struct listing_delta;
 
-/* Of a directory that is, or was, large enough for a recursive watch; see read/tree_watch.h. */
+/* The state of a directory's recursive watch. Only a directory that is, or once was, large enough
+ * for such a watch has this structure; see read/tree_watch.h. */
 struct inode_tree_watch {
-    struct list link; /* in a list of struct tree_watches, or in none */
+    struct list link; /* links into one of the lists of struct tree_watches, or into none */
     struct inode *dir;
     bool is_requested;
-    unsigned round; /* core.tree_watch_round when it was confirmed; 0: never */
+    /* The value of core.tree_watch_round when the watch was last confirmed, or 0 if it never
+     * was. */
+    unsigned round;
 };
 
 struct inode_directory {
-    struct inode *control;   /* its live control directory, or NULL */
-    struct inode *data_file; /* that of -o dir_data, or NULL */
-    bool has_null_data;      /* known, as of stat.mzxid */
-    bool is_pinned;    /* a directory on this mount until its first child, although it has data */
-    bool is_quiet;     /* it has user.zk.quiet, see read/quiet.h */
-    bool arms_on_lookup; /* its arming is left to the first lookup in it */
-    unsigned unarmed_lookups; /* lookups that did not arm it, see ops_lookup.c */
-    unsigned subdirs;  /* live children that are directories */
-    unsigned memfiles; /* live children that are in-memory files */
-    struct listing *listing;     /* counted; NULL: unknown */
-    bool is_listing_used;        /* the kernel has opened it, or cached a name as absent */
-    bool has_negative_entries;   /* the latter */
-    bool is_listing_saved;       /* the takeover state has it */
-    bool has_placeholders;       /* unread children that the takeover state lacks */
-    unsigned pending_deletes;    /* entries whose inotify DELETE is queued, see attr.c */
-    int64_t listed_ms;           /* monotonic time of the last listing; 0: never */
-    int64_t listed_pzxid;        /* the last change that it includes */
-    int64_t mode_changed_us;     /* monotonic; by another client, see file/access.h; 0: never */
-    struct listing_delta *delta; /* owned; changes since then; NULL: unknown */
+    struct inode *control;   /* the live inode of its control directory (.zk), or NULL */
+    struct inode *data_file; /* the file that -o dir_data shows in it, or NULL */
+    bool has_null_data;      /* the znode is known to have null data at stat.mzxid */
+    /* True if this mount keeps showing the znode as a directory although it has data and no
+     * children. The flag is cleared when the znode gets its first child. */
+    bool is_pinned;
+    bool is_quiet; /* the directory is marked with user.zk.quiet; see read/quiet.h */
+    /* True if the first lookup inside this directory is to arm it, that is, to start watching each
+     * of its entries. */
+    bool arms_on_lookup;
+    /* The number of lookups of this directory that did not make the mount watch its entries; see
+     * ops_lookup.c. */
+    unsigned unarmed_lookups;
+    unsigned subdirs;        /* the number of live children that are directories */
+    unsigned memfiles;       /* the number of live children that are in-memory files */
+    struct listing *listing; /* a counted reference to the listing, or NULL if unknown */
+    /* True if the kernel has opened the directory, or has cached a negative entry in it. */
+    bool is_listing_used;
+    bool has_negative_entries; /* the kernel has cached a name in it as absent */
+    bool is_listing_saved;     /* the listing is in the state saved for a successor daemon */
+    /* True if the directory has children that have not been read yet and were left out of the state
+     * saved for a successor daemon. */
+    bool has_placeholders;
+    unsigned pending_deletes; /* the number of entries with a queued inotify DELETE; see attr.c */
+    int64_t listed_ms;        /* monotonic time of the last listing, or 0 if never listed */
+    int64_t listed_pzxid;     /* the zxid of the last change that the listing includes */
+    /* The monotonic time at which another client changed the directory's mode, or 0 if none has;
+     * see file/access.h. */
+    int64_t mode_changed_us;
+    struct listing_delta *delta; /* owned; changes since the last listing, or NULL if unknown */
     struct dir_summary summary;
     struct deletion_record deletions;
     struct child_watch child_watch;
-    struct list gaps;                    /* struct watch_gap */
+    struct list gaps;                    /* a list of struct watch_gap */
     struct inode_tree_watch *tree_watch; /* owned; may be NULL */
 };
 

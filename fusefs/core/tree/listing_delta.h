@@ -3,18 +3,20 @@
 #define FUSEFS_CORE_TREE_LISTING_DELTA_H
 
 /*
- * The names that were created or deleted since a directory was listed, as its recursive watch reports them. The cversion in
- * its Stat shows whether the delta is complete, which saves a getChildren.
+ * A listing delta holds the names that were created or deleted since a directory was last listed,
+ * as reported by the directory's recursive watch. The cversion in the directory's Stat shows
+ * whether the delta is complete. If it is, the mount can update the listing without a getChildren.
  *
- *      listed: a b c, cversion 7 --- b deleted, d created ---> cversion 9: a c d
- *                                                              cversion 10: an event is missing, so list again
+ *      listed: a b c, cversion 7 --- b deleted, d created --+--> cversion 9: a c d
+ *                                                           +--> cversion 10: an event is
+ *                                                                missing, so list again
  *
- * Lock entries are only counted, since no listing shows them.
+ * The znodes that implement locks are counted but not kept, because no listing shows them.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
-/* More names are not kept, and the directory has to be read. */
+/* The most names that a delta keeps. After more changes, the directory has to be listed again. */
 enum { LISTING_DELTA_KEPT_MAX = 100 };
 
 struct listing_delta_item {
@@ -23,20 +25,21 @@ struct listing_delta_item {
 };
 
 struct listing_delta {
-    size_t changes; /* told so far */
+    size_t changes; /* the number of changes reported so far, including those not kept */
     struct listing_delta_item kept[LISTING_DELTA_KEPT_MAX];
-    size_t count; /* of these */
-    bool is_cut;  /* there were more */
+    size_t count; /* the number of items in `kept` */
+    bool is_cut;  /* more names have changed than fit into `kept` */
 };
 
-/* Notes that the name has come, or gone, and returns whether a listing may show the difference. *n is NULL at first;
- * listing_delta_clear frees it. */
+/* Records that the name was created (has_come is true) or deleted. Returns true if the change can
+ * show in a listing, and false for the hidden znode of a lock. If *n is NULL, the function
+ * allocates the delta, which listing_delta_clear frees. */
 bool listing_delta_add(struct listing_delta **n, const char *name, bool has_come);
 /* Frees the delta, and sets *n to NULL. */
 void listing_delta_clear(struct listing_delta **n);
-/* Whether there are any, and all of them are kept. */
+/* Returns true if the delta exists and has not had to drop any name for lack of room. */
 bool listing_delta_is_complete(const struct listing_delta *n);
-/* Whether a later item than this one is of the same name. */
+/* Returns true if the item at this index is superseded by a later item with the same name. */
 bool listing_delta_is_outdated(const struct listing_delta *n, size_t index);
 
 #endif

@@ -6,14 +6,16 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/listing_delta.h"
 
-/* See relist_delay. */
+/* Before a directory is listed again, the mount pauses for 1 ms per this many entries; see
+ * relist_delay. */
 enum { RELIST_NAMES_PER_MS = 50 };
 
 static const struct refresh_plan nothing;
 
 struct refresh_plan refresh_plan_at_first(const struct inode *inode)
 {
-    bool has_perms = inode->perms_known && inode->stat_known; /* not if it was refused so far */
+    /* The cached permissions do not count if access to the znode's Stat has been denied so far. */
+    bool has_perms = inode->perms_known && inode->stat_known;
     return (struct refresh_plan){
         .value = true,
         .children = inode->kind != INODE_FILE || !cache_watches_children(inode),
@@ -32,7 +34,8 @@ struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
     };
 }
 
-/* Whether the value decides the kind, or a program has the file open and may go on in it. */
+/* Returns true if the znode's data must be read, either because the data decides whether the znode
+ * is a file or a directory, or because a program has the file open and may continue to use it. */
 static bool needs_value(const struct inode *inode)
 {
     bool may_become_file =
@@ -46,14 +49,15 @@ bool refresh_plan_wants_value(const struct inode *inode)
            (inode->nlookup > 0 && inode->stat.dataLength <= REFRESH_EAGER_BYTES);
 }
 
-/* The data watch is gone. */
+/* Returns the read that renews a znode's data watch after the watch is gone. It reads the data if
+ * that is worthwhile, and otherwise only the Stat. */
 static struct refresh_plan refresh(const struct inode *inode)
 {
     bool value = refresh_plan_wants_value(inode);
     return (struct refresh_plan){ .value = value, .stat = !value };
 }
 
-/* ---- changes of our own ---------------------------------------------------------------------------------------- */
+/* ---- changes made through this mount --------------------------------------------------------- */
 
 static bool is_own_run(const struct inode *changed, int64_t now_ms)
 {
@@ -68,7 +72,8 @@ bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms)
     return is_run;
 }
 
-/* What it takes to watch the znode again; nothing if somebody has read it since, or nobody needs it. */
+/* The plan is empty if the znode is no longer needed, or if another read has already set its
+ * watches again. */
 struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
 {
     struct refresh_plan plan = nothing;
@@ -82,13 +87,22 @@ struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
     return plan;
 }
 
-/* ---- watches --------------------------------------------------------------------------------------------------- */
+/* ---- watches --------------------------------------------------------------------------------- */
 
-/* How long to put off reading the names again. A watch of the names fires once and tells none, so each change of a
- * directory costs as much as the directory is long; a large one in which much goes on is read a few times
- * a second, the first change at once. So is one whose lock is taken and given back: nobody is to hear of each
- * time but those in the line. And one in which this mount makes or deletes one file after the other is read once in a
- * pause: it has their names already, and each would wait behind the listing. */
+/*
+ * Returns how many milliseconds to wait before listing the directory again. A child watch fires
+ * only once and does not name the changed entry, so each change costs a full listing. The first
+ * change is read at once, but further listings are spaced out in three cases:
+ *
+ * A large, busy directory is listed at most a few times a second.
+ *
+ * A directory whose changes come from taking and releasing its lock gets the longest pause, because
+ * only the clients in the lock's queue need to see each change.
+ *
+ * A directory in which this mount creates or deletes files in quick succession is listed at most
+ * once per REFRESH_RUN_MS. The mount already knows those names, and each create or delete would
+ * otherwise wait for a listing.
+ */
 static int relist_delay(const struct inode *dir, int64_t now_ms)
 {
     bool is_told = listing_delta_is_complete(dir->dir.delta);
@@ -105,7 +119,9 @@ static int relist_delay(const struct inode *dir, int64_t now_ms)
     return since_ms < pause_ms ? (int)(pause_ms - since_ms) : 0;
 }
 
-/* The change is our own; should it be otherwise, who writes or deletes looks again. */
+/* Returns true if the watch event is presumably caused by a write or delete that this mount has in
+ * flight. If another client caused it after all, the code that writes or deletes rereads the
+ * znode. */
 static bool is_own(const struct inode *inode, enum refresh_trigger trigger)
 {
     return (trigger == REFRESH_DATA_SET && inode_local(inode)->writing > 0) ||
@@ -143,7 +159,8 @@ struct refresh_plan refresh_plan_after_watch(struct inode *inode, enum refresh_t
     if (action == WATCH_READ_CHILDREN) {
         return refresh_plan_relist(inode, now_ms);
     }
-    /* Gone, or back: never believed before ZooKeeper was asked again. */
+    /* An event that says that the znode was deleted or created is never trusted by itself. The
+     * mount first confirms it by reading the znode. */
     bool is_root_back = trigger == REFRESH_CREATED && !inode->parent;
     struct refresh_plan plan =
         trigger == REFRESH_DATA_SET
@@ -178,7 +195,7 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
     return plan;
 }
 
-/* ---- reads that have waited for the window ------------------------------------------------------------------------- */
+/* ---- reads that were postponed by the limit on background requests --------------------------- */
 
 static bool lacks_child_watch(const struct inode *inode)
 {
@@ -201,7 +218,7 @@ struct refresh_plan refresh_plan_after_wait(const struct inode *inode, int64_t n
     if (lacks_data) {
         plan.value = refresh_plan_wants_value(inode);
         plan.stat = !plan.value;
-        plan.leads_on = true; /* to a file's child watch */
+        plan.leads_on = true; /* if the znode is a file, a further read sets its child watch */
     }
     return plan;
 }
@@ -213,7 +230,8 @@ struct refresh_plan refresh_plan_after_session(const struct inode *inode)
         return plan;
     }
     plan.children = lacks_child_watch(inode);
-    /* A successor inherits what a directory's ACL grants, and may have another identity. */
+    /* Read a directory's ACL again. After a takeover, the new daemon inherits the cached
+     * permissions, but it may be logged in with another identity. */
     plan.perms = inode->kind == INODE_DIR && inode->perms_known;
     if (watch_has_data(inode->watch) && inode->kind != INODE_UNKNOWN) {
         return plan;

@@ -3,20 +3,24 @@
 #define FUSEFS_CORE_TREE_REFRESH_PLAN_H
 
 /*
- * Decides which reads a znode needs, from an event and its cached state.
+ * Decides which ZooKeeper reads are needed to bring a cached znode up to date, given an event and
+ * the znode's cached state. The caller passes the resulting plan to fetch_planned.
  *
- *      watch event, reply, new session, local write --> refresh_plan_...(inode) --> struct refresh_plan --> fetch_planned
+ *      watch event, reply, new session or local write
+ *          --> refresh_plan_...(inode) --> struct refresh_plan --> fetch_planned
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "fusefs/core/tree/inode.h"
 
-/* A value up to this size is fetched before somebody asks for it: when its file is looked at for the first time, and when
- * it has changed, for the readers that the event will bring. */
+/* A value up to this size is fetched before any program reads it. That happens when the file is
+ * first accessed, and again after each change, because the inotify event is likely to bring
+ * readers. */
 enum { REFRESH_EAGER_BYTES = 65536 };
 
-/* Changes of our own that follow each other faster than this are one run, see refetch.h. */
+/* Changes made through this mount that are less than this many milliseconds apart count as one
+ * burst, called a run; see refetch.h. */
 enum { REFRESH_RUN_MS = 20 };
 
 /* The longest delay before a changed directory is listed again. */
@@ -30,44 +34,55 @@ enum refresh_trigger {
     REFRESH_CREATED
 };
 
-/* Each read leaves a watch, but for that of the ACL. */
+/* The reads to send for one znode. Each read sets a watch, except for the read of the ACL. */
 struct refresh_plan {
-    bool value;             /* the data, and the Stat with it */
-    bool stat;              /* the Stat alone */
-    bool value_if_changed;  /* ... and then the data, if they are new and worth it */
-    bool children;          /* the names of the children */
-    bool children_by_delta; /* ... as inode->dir.delta has them, if the Stat agrees */
-    bool perms;             /* the ACL */
-    /* what the data or the Stat tell may make more reads due: refresh_plan_after_answer */
+    bool value; /* read the data, which comes with the Stat */
+    bool stat;  /* read only the Stat */
+    /* After the Stat, also read the data if it has changed and is worth transferring. */
+    bool value_if_changed;
+    bool children; /* read the names of the children */
+    /* Take the children's names from inode->dir.delta instead of listing them, if the Stat confirms
+     * that the delta is complete. */
+    bool children_by_delta;
+    bool perms; /* read the ACL */
+    /* True if the reply with the data or the Stat may make further reads necessary; see
+     * refresh_plan_after_answer. */
     bool leads_on;
-    bool is_of_names;      /* the reads may show created or deleted names, see renames.h */
-    int children_delay_ms; /* the names are not to be read before that */
+    bool is_of_names;      /* the reads may reveal created or deleted names; see renames.h */
+    int children_delay_ms; /* how long to wait before reading the names of the children */
 };
 
-/* Returns the reads for somebody who wants to know all of the znode. */
+/* Returns the reads for a caller that needs to know everything about the znode. */
 struct refresh_plan refresh_plan_at_first(const struct inode *inode);
-/* Whether the value is worth its transfer after a change. */
+/* Returns true if the znode's data is worth fetching after a change, and false if the Stat is
+ * enough. */
 bool refresh_plan_wants_value(const struct inode *inode);
-/* Returns what is still missing when a read that leads on has said that the znode is there. */
+/* Returns the reads that are still needed after a read with leads_on set has shown that the znode
+ * exists. */
 struct refresh_plan refresh_plan_after_answer(const struct inode *inode);
-/* Takes in that a watch has fired, and returns what is to be read. */
+/* Updates the inode's watch state after a watch has fired, and returns the reads that are
+ * needed. */
 struct refresh_plan refresh_plan_after_watch(struct inode *inode, enum refresh_trigger trigger,
                                              int64_t now_ms);
 /* Returns the read that refreshes an outdated listing. */
 struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms);
-/* Compares the copy with a Stat that was read though no watch had fired, and returns what is to be read. now is NULL if the
- * znode is not there, or may not be read. */
+/* Compares the cached state with a Stat that was read although no watch had fired, and returns the
+ * reads that are needed. `now` is that Stat, or NULL if the znode does not exist or may not be
+ * read. */
 struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct Stat *now,
                                             int64_t now_ms);
-/* Returns the reads that revalidate a copy from an earlier session, less those that a program has caused since. */
+/* Returns the reads that revalidate a znode that was cached in an earlier session. It leaves out
+ * the reads that a program has already caused in the new session. */
 struct refresh_plan refresh_plan_after_session(const struct inode *inode);
-/* Returns what is still to be read of a new name, or after watch events whose reads were put off. */
+/* Returns the reads that are still needed when a postponed refresh gets to run, either for a newly
+ * listed name or after watch events. */
 struct refresh_plan refresh_plan_after_wait(const struct inode *inode, int64_t now_ms);
-/* Returns the reads that watch a znode again which this mount has changed or made. */
+/* Returns the reads that set the watches again on a znode that this mount has changed or
+ * created. */
 struct refresh_plan refresh_plan_after_own_change(const struct inode *inode);
 
-/* Takes in that this mount has changed the znode, or made or deleted a file in it. Returns whether that is one of a run of
- * such changes. */
+/* Records that this mount has changed the znode, or has created or deleted a file in it. Returns
+ * true if the previous such change was less than REFRESH_RUN_MS ago. */
 bool refresh_plan_note_own_change(struct inode *inode, int64_t now_ms);
 
 #endif

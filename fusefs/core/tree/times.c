@@ -23,7 +23,7 @@ int64_t times_to_ms(const struct timespec *t)
 
 struct timespec times_from_ms(int64_t ms)
 {
-    int64_t rest = (ms % 1000 + 1000) % 1000; /* before 1970, too */
+    int64_t rest = (ms % 1000 + 1000) % 1000; /* never negative, even for times before 1970 */
     struct timespec t = { .tv_sec = (ms - rest) / 1000, .tv_nsec = rest * 1000000 };
     return t;
 }
@@ -44,7 +44,7 @@ bool times_is_set(const struct inode *inode)
            own->set_mzxid == (inode->stat_known ? inode->stat.mzxid : SET_FOR_NEXT);
 }
 
-/* Unless one was set. */
+/* Returns the mtime in milliseconds that the inode shows unless a program has set another mtime. */
 static int64_t real_mtime(const struct inode *inode)
 {
     return later(inode->stat.mtime, inode->times ? inode->times->entries_ms : 0);
@@ -56,7 +56,7 @@ static int64_t real_ctime(const struct inode *inode)
     return later(later(real_mtime(inode), inode->stat.ctime), attr_ms);
 }
 
-/* ---- beyond the inode's life ------------------------------------------------------------------------------- */
+/* ---- keeping the times after the inode is freed ---------------------------------------------- */
 
 static struct times *from_link(struct hlink *l)
 {
@@ -95,16 +95,18 @@ void times_attach(struct inode_table *t, struct inode *inode)
         end_span(inode->times, &inode->stat);
     }
     if (inode->dead && inode->st_ino) {
-        return; /* who has it open still knows it by that number */
+        return; /* processes that have the deleted file open still know it by its old st_ino */
     }
     if (!inode_is_znode(inode)) {
-        inode->st_ino = st_ino_of_node(inode->ino, t->seed); /* until it is stored */
+        /* A file without a znode uses this temporary number until it is stored. */
+        inode->st_ino = st_ino_of_node(inode->ino, t->seed);
         return;
     }
     if (st_ino_is_znode(inode->st_ino)) {
         return;
     }
-    /* A log follower that has read the file before it was stored would take a new number for a new file, and read it again. */
+    /* Keep the temporary inode number if a program read the file before it was stored. A program
+     * that follows a log would take a new inode number for a new file, and read the file again. */
     if (inode->st_ino && inode_local(inode)->read_early) {
         need(inode)->st_ino = inode->st_ino;
     }
@@ -144,7 +146,7 @@ void times_resume(struct inode_table *t, struct inode *inode)
 void times_renumber(const struct inode_table *t, struct inode *inode)
 {
     inode->st_ino = st_ino_of_znode(znode_of(t, inode) ^ t->seed, (int64_t)inode->ino);
-    need(inode); /* which keeps that number */
+    need(inode); /* the struct times preserves the new inode number */
 }
 
 void times_detach(struct inode_table *t, struct inode *inode)
@@ -180,7 +182,7 @@ void times_fini(struct inode_table *t)
     htable_fini(&t->held_numbers);
 }
 
-/* ---- what happens to them ----------------------------------------------------------------------------------- */
+/* ---- updating the times ---------------------------------------------------------------------- */
 
 void times_entries_changed(struct inode *dir, int64_t now_ms)
 {
@@ -221,14 +223,16 @@ void times_data_changed(struct inode *inode)
     }
 }
 
-/* A file that was in memory until now, and has no time but that of its writing, takes the znode's. */
+/* Returns true if the file existed only in memory until just now, and no program has set its times.
+ * Such a file takes the times of its new znode. */
 static bool is_just_stored(const struct inode *inode, int64_t now_ms)
 {
     return !st_ino_is_znode(inode->st_ino) && !times_is_set(inode) &&
            llabs(inode->stat.mtime - now_ms) < JUST_MS;
 }
 
-/* The times that are shown become those that were set. */
+/* Freezes the atime and mtime that the inode currently shows, as if a program had set them
+ * explicitly. Returns the inode's struct times. */
 static struct times *set_shown(struct inode *inode)
 {
     struct times *own = need(inode);

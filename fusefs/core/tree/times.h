@@ -3,15 +3,19 @@
 #define FUSEFS_CORE_TREE_TIMES_H
 
 /*
- * The times of a file or directory that its znode does not have: a time that somebody has set, when its ACL or
- * name was changed, and when an entry of a directory last came or went. This mount alone keeps them, in
- * memory. They outlive the inode, so that no directory's time goes back, and a time that was set is shown for as
- * long as nothing changes.
+ * Tracks the timestamps of a file or directory that its znode cannot hold: an atime or mtime that a
+ * program has set, the time at which its ACL or name changed, and the time at which an entry of a
+ * directory was last created or deleted.
  *
- *      inode --times--> times                     while the kernel or an operation remembers the inode
- *      inode_table.times: znode's number --> times   afterwards, until it is looked up again
+ * Only this mount knows these times, and it keeps them in memory. They outlive the inode, so that a
+ * directory's mtime never goes backwards, and a time that a program has set is shown until the file
+ * changes.
  *
- * Times are wall time in ms.
+ *      inode.times         holds them while the kernel or an operation references the inode
+ *      inode_table.times   holds them afterwards, keyed by the znode's inode number, until the
+ *                          znode is looked up again
+ *
+ * The times are wall-clock times in milliseconds.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,70 +26,95 @@
 struct inode;
 struct inode_table;
 
-/* Of so many files and directories that the kernel does not remember; some 100 bytes each. */
+/* The most files and directories whose times are kept after the kernel has forgotten their inodes.
+ * Each takes about 100 bytes. */
 enum { TIMES_KEPT_MAX = 500000 };
 
-/* Returns a znode's time as stat(2) has it. */
+/* Converts a znode's time, in milliseconds, to the timespec that stat(2) uses. */
 struct timespec times_from_ms(int64_t ms);
-/* Returns a time of stat(2) as a znode has it. */
+/* Converts a timespec from stat(2) to milliseconds, the unit of a znode's times. */
 int64_t times_to_ms(const struct timespec *t);
 
 struct times {
     struct hlink by_znode;
-    struct hlink by_number; /* in inode_table.held_numbers if its hash, the number, is not 0 */
-    uint64_t znode;         /* st_ino_of_znode, while no inode has them */
-    uint64_t st_ino;       /* the inode's, which a rename has kept */
-    int64_t entries_ms;    /* an entry came or went; 0: not known */
-    int64_t entries_zxid;  /* pzxid for which that is true; 0: not known */
-    bool has_moved;        /* that was seen here, and cannot be learned again from the entries */
-    int64_t attr_ms;       /* its ACL, name or times were changed; 0: not known */
-    bool is_set;           /* the next two are shown, in this version: */
-    int64_t set_mzxid;     /* -1: the one that is learned next */
-    struct timespec mtime; /* whole: programs look whether they find what they have set */
+    /* Links into inode_table.held_numbers. Its hash is the reserved inode number, or 0 if the
+     * structure is not in that table. */
+    struct hlink by_number;
+    /* The znode's st_ino_of_znode, which is the key of these times while no inode holds them. */
+    uint64_t znode;
+    uint64_t st_ino;      /* the inode number that the file showed, which a rename preserves */
+    int64_t entries_ms;   /* when an entry was last created or deleted, or 0 if unknown */
+    int64_t entries_zxid; /* the pzxid for which entries_ms is valid, or 0 if unknown */
+    /* True if this mount saw an entry being created or deleted, so that entries_ms cannot be
+     * derived again from the current entries. */
+    bool has_moved;
+    int64_t attr_ms; /* when the ACL, name or times last changed, or 0 if unknown */
+    /* True if a program has set mtime and atime. They are shown while the znode's mzxid equals
+     * set_mzxid. */
+    bool is_set;
+    /* The mzxid of the version for which mtime and atime were set, or -1 for whichever version the
+     * mount reads next. */
+    int64_t set_mzxid;
+    /* Kept with full precision, because programs check that they read back the time that they
+     * set. */
+    struct timespec mtime;
     struct timespec atime;
-    bool spans_write;      /* they are shown in the next version too, if that has this length: */
+    /* True if mtime and atime also apply to the znode's next version, provided that it matches
+     * next_len and next_version. */
+    bool spans_write;
     int32_t next_len;
     int32_t next_version;
 };
 
-/* Gives an inode that has a Stat its number, and the times that were kept for its znode. */
+/* Assigns st_ino to an inode whose Stat is known, and gives the inode any times that were kept for
+ * its znode. */
 void times_attach(struct inode_table *t, struct inode *inode);
-/* Keeps the times of an inode that is about to be freed, if they say more than its znode. */
+/* Keeps the times of an inode that is about to be freed, if they cannot be derived from its
+ * znode. */
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
 
-/* Keeps the inode's number for it although it leaves its znode, which lives on. Another inode of that znode gets another number
- * for as long as this one, or its times, are kept. */
+/* Reserves the inode's st_ino when the inode stops representing its znode while the znode continues
+ * to exist. Another inode of that znode gets a different st_ino for as long as this inode, or its
+ * struct times, is kept. */
 void times_hold_number(struct inode_table *t, struct inode *inode);
-/* Does that again for a predecessor's inode. */
+/* Reserves the st_ino of an inode restored in a takeover, as times_hold_number does, if the inode
+ * is dead or its st_ino is not the one derived from its znode. */
 void times_resume(struct inode_table *t, struct inode *inode);
-/* Gives the inode another number than its znode's, because it replaces an inode of that znode. The kernel ends the old one's
- * inotify watches, and a watcher that finds the same number does not renew them. */
+/* Gives the inode an st_ino other than the one derived from its znode, because it replaces an
+ * earlier inode of the same znode. The kernel removes the inotify watches of the earlier inode, and
+ * a watching program does not add them again if it finds the same inode number. */
 void times_renumber(const struct inode_table *t, struct inode *inode);
 
-/* Moves the directory's time, because an entry has come or gone at about now_ms. */
+/* Advances the directory's mtime, because an entry was created or deleted at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);
-/* Takes in that the directory's names have been read. are_compared is false if there were none to compare them with. */
+/* Records that the directory has been listed at this pzxid. are_compared is false if there was no
+ * earlier listing to compare with. In that case, the directory's mtime advances if its pzxid has
+ * grown. */
 void times_names_read(struct inode *dir, int64_t pzxid, bool are_compared, int64_t now_ms);
-/* Makes the directory's time no earlier than that of an entry which was made at ctime_ms, unless it has been shown already. */
+/* Raises the directory's mtime to ctime_ms, the creation time of one of its entries, unless the
+ * directory's mtime may already have been shown to a program. */
 void times_entry_read(struct inode *dir, int64_t ctime_ms);
-/* Moves the inode's ctime. */
+/* Advances the inode's ctime. */
 void times_attr_changed(struct inode *inode, int64_t now_ms);
-/* Ends the times that were set, since the data have changed. */
+/* Stops showing the atime and mtime that a program has set, because the file's data has changed. */
 void times_data_changed(struct inode *inode);
-/* Keeps the times that an inode shows while it comes to stand for another znode with the same data. */
+/* Preserves the inode's atime and mtime when the inode moves to another znode with the same data,
+ * as in a rename. */
 void times_keep_shown(struct inode *inode, int64_t now_ms);
 
-/* Shows these times until the next change; NULL leaves a time as it is. False: too many are kept already. */
+/* Sets the atime and mtime that the inode shows until it next changes. A NULL argument leaves that
+ * time as it is. Returns false if the mount already keeps the times of too many files. */
 bool times_set(const struct inode_table *t, struct inode *inode, const struct timespec *atime,
                const struct timespec *mtime, int64_t now_ms);
-/* Keeps the shown times through the znode's next setData, which is to store len bytes and changes nothing that a program has
- * not changed before now. */
+/* Preserves the inode's atime and mtime across the znode's next setData, which will store len
+ * bytes. Use it for a setData that contains no change that a program makes after this call. */
 void times_span_write(struct inode *inode, int32_t len);
-/* That setData has failed, so the next version is another client's. */
+/* Undoes times_span_write after the setData has failed, because the znode's next version will then
+ * come from another client. */
 void times_cancel_span(struct inode *inode);
 bool times_is_set(const struct inode *inode);
-/* Fills the three times of a znode. */
+/* Fills in st_atim, st_mtim and st_ctim for the inode of a znode. */
 void times_show(const struct inode *inode, struct stat *out);
 
 #endif

@@ -43,7 +43,9 @@ static bool take(struct watch_gap *gap, const char *name, int64_t mzxid)
         return false;
     }
     if (!gap->seen) {
-        return true; /* twice is better than never */
+        /* There was no memory to track the reported changes. Reporting a change twice is better
+         * than never reporting it. */
+        return true;
     }
     int64_t *seen = &gap->seen[listing_index(gap->names, name)];
     bool is_new = mzxid > *seen;

@@ -3,12 +3,15 @@
 #define FUSEFS_CORE_TREE_WATCH_GAP_H
 
 /*
- * A range of zxids in which a large directory's recursive watch was not set, so that changes of uncached files went
- * unreported. The first read of a file's Stat afterwards detects them, whether by rescan.h or for a program.
+ * A watch gap is a range of zxids during which a large directory's recursive watch was not set, so
+ * that changes to its uncached files went unreported. The mount detects such a change when it next
+ * reads the file's Stat, either in a rescan (rescan.h) or on behalf of a program.
  *
- *      disconnected after zxid 7, watched again after zxid 9:    mzxid 8 and 9 were missed, all others are reported
+ * For example, if the mount is disconnected after zxid 7 and the watch is set again after zxid 9,
+ * the changes with mzxid 8 and 9 were missed, and all others are reported.
  *
- * A directory has a list of gaps, oldest first. The last one stays open until the watch is restored.
+ * A directory has a list of gaps, oldest first. The last gap stays open until the watch is
+ * restored.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,26 +22,32 @@ struct listing;
 
 struct watch_gap {
     struct list link;
-    /* Counted; the directory's entries before the gap. The mount reports any other name as created. */
+    /* A counted reference to the directory's listing from before the gap. The mount reports any
+     * name that is not in this listing as created. */
     struct listing *names;
     int64_t since_zxid;
-    int64_t until_zxid; /* INT64_MAX: it is open */
-    int64_t *seen; /* owned; for each name the latest mzxid that was taken; NULL without memory */
+    int64_t until_zxid; /* the last zxid of the gap, or INT64_MAX while the gap is open */
+    /* An owned array that holds, for each name, the latest mzxid that watch_gap_take has reported.
+     * It is NULL if the allocation failed. */
+    int64_t *seen;
 };
 
-/* Opens a gap behind since_zxid. One that is still open becomes a part of it. */
+/* Opens a gap that begins after since_zxid. If an earlier gap is still open, it is merged into the
+ * new gap. */
 void watch_gap_open(struct list *gaps, struct listing *names, int64_t since_zxid);
 
-/* Ends the open gap and returns it, or NULL if there is none. It counts until it is freed. */
+/* Closes the open gap at until_zxid and returns it, or returns NULL if no gap is open. A closed gap
+ * stays in the list, and remains in effect, until it is freed. */
 struct watch_gap *watch_gap_close(struct list *gaps, int64_t until_zxid);
 
-/* Returns whether the file's change with that mzxid has fallen into a gap: once for each change. */
+/* Returns true if the change with this mzxid to the named file fell into a gap, and so was missed.
+ * It returns true only once for each change. */
 bool watch_gap_take(struct list *gaps, const char *name, int64_t mzxid);
 
 /* Returns the zxid after which the oldest gap begins, or 0 if there is none. */
 int64_t watch_gap_oldest(const struct list *gaps);
 
-/* Takes the gap out of its list, and frees it. */
+/* Removes the gap from its list, and frees it. */
 void watch_gap_free(struct watch_gap *gap);
 void watch_gap_free_all(struct list *gaps);
 

@@ -3,7 +3,7 @@
 
 /* clang-format off */
 
-/* Short names for the tables. */
+/* Abbreviations of the states, for use in the transition tables below. */
 enum {
     NONE = WATCH_NONE, DATA = WATCH_DATA, LIST = WATCH_CHILDREN, BOTH = WATCH_BOTH,
     STRAY = WATCH_STRAY, DATA_S = WATCH_DATA_STRAY,
@@ -11,7 +11,8 @@ enum {
     OUTDATED = WATCH_OUTDATED, ARMED = WATCH_ARMED, ARMED_M = WATCH_ARMED_MANY,
 };
 
-/* What each event makes of the znode's own watches. */
+/* The transition table for a znode's own watches. Each row is an event, each column is the current
+ * state, and each cell is the next state. */
 static const uint8_t own_after[][WATCH_OWN_COUNT] = {
     /*                           NONE   DATA    LIST   BOTH    STRAY   DATA_S */
     [WATCH_DATA_KNOWN]       = { DATA,  DATA,   BOTH,  BOTH,   DATA_S, DATA_S },
@@ -25,8 +26,9 @@ static const uint8_t own_after[][WATCH_OWN_COUNT] = {
     [WATCH_DEAD]             = { NONE,  NONE,   NONE,  NONE,   NONE,   NONE   },
 };
 
-/* What it makes of those of the children. After a lost session they are set again one by one, and the directory stays
- * armed. */
+/* The transition table for the watches on a directory's children. A lost session is not an event
+ * here: the children's watches are then set again one by one, and the directory's state does not
+ * change. */
 static const uint8_t below_after[][WATCH_BELOW_COUNT] = {
     /*                        UNARMED  ARMING    ARMING_M  OUTDATED  ARMED    ARMED_M */
     [WATCH_UNUSED]        = { UNARMED, ARMING,   ARMING_M, OUTDATED, UNARMED, UNARMED },
