@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_ACTIONS_H
 #define FUSEFS_CORE_ACTIONS_H
 
-/* The output of mount_step (mount.h). The core only describes these requests and actions; the I/O layer executes them. */
+/* Defines the output of mount_step (mount.h): the ZooKeeper requests and other actions that the
+ * mount's core wants performed. The core only describes them, and the I/O layer executes them. */
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,10 +19,11 @@
 struct core;
 struct request;
 
-/* ---- ZooKeeper requests and timers --------------------------------------------------------------------------------------- */
+/* ---- ZooKeeper requests and timers ----------------------------------------------------------- */
 
-/* The I/O layer sends each kind with the matching function of client/zkc/zkc.h. zk_request_is_read needs the reads to come
- * first. */
+/* The kinds of ZooKeeper request. The I/O layer sends each kind with the matching function of
+ * client/zkc/zkc.h. The reads must come first in this enum, because zk_request_is_read relies on
+ * that order. */
 enum zk_request_kind {
     ZK_REQUEST_GET,
     ZK_REQUEST_EXISTS,
@@ -36,8 +38,11 @@ enum zk_request_kind {
     ZK_REQUEST_WATCH_TREE,
     ZK_REQUEST_UNWATCH_TREE,
     ZK_REQUEST_THIN_WATCHES,
-    ZK_REQUEST_CANCEL, /* cancels the write with this id if unsent; completes at once */
-    ZK_REQUEST_TIMER,  /* completes after delay_ms with ZOK, or earlier with ZCLOSING */
+    /* Cancels the write that has the given id, if that write has not been sent yet. The cancel
+     * request itself completes immediately. */
+    ZK_REQUEST_CANCEL,
+    /* A timer, which completes with ZOK after delay_ms, or with ZCLOSING if it ends early. */
+    ZK_REQUEST_TIMER,
 };
 
 static inline bool zk_request_is_read(enum zk_request_kind kind)
@@ -45,33 +50,38 @@ static inline bool zk_request_is_read(enum zk_request_kind kind)
     return kind <= ZK_REQUEST_GET_ACL;
 }
 
-/* A request to ZooKeeper, or a timer. The core owns it, and frees it in the step that handles its MOUNT_ON_REPLY. */
+/* A request to ZooKeeper, or a timer. The core owns the structure, and frees it in the step that
+ * handles its MOUNT_ON_REPLY event. */
 struct zk_request {
-    struct list link; /* for the I/O layer, until it is sent */
-    void *sender;     /* for the I/O layer */
+    struct list link; /* for use by the I/O layer until the request is sent */
+    void *sender;     /* for use by the I/O layer */
     enum zk_request_kind kind;
-    uint64_t id;    /* identifies a write for ZK_REQUEST_CANCEL; otherwise 0 */
-    int refusal;    /* if not ZOK, nothing is sent and this is the result */
-    unsigned flags; /* of a read: ZKC_WATCH ...; ZK_REQUEST_UNWATCH: UNWATCH_ bits */
+    uint64_t id; /* identifies a write for ZK_REQUEST_CANCEL; otherwise 0 */
+    /* If this is not ZOK, the request is not sent and completes with this error code. */
+    int refusal;
+    /* For a read, flags such as ZKC_WATCH. For ZK_REQUEST_UNWATCH, the UNWATCH_ bits. */
+    unsigned flags;
     const void *data;
-    int len;     /* of the data; -1: null data */
-    int version; /* -1: any */
-    int mode;    /* ZK_REQUEST_CREATE: ZOO_EPHEMERAL ... */
+    int len;     /* the length of data, or -1 for null data */
+    int version; /* the expected znode version, or -1 for any version */
+    int mode;    /* the create mode for ZK_REQUEST_CREATE, such as ZOO_EPHEMERAL */
     int64_t ttl_ms;
     const struct ACL_vector *acl;
-    struct zkc_step *steps;   /* ZK_REQUEST_MULTI */
-    const char *const *names; /* ZK_REQUEST_THIN_WATCHES */
-    int count;                /* of the steps, or of the names */
+    struct zkc_step *steps;   /* the operations of a ZK_REQUEST_MULTI */
+    const char *const *names; /* the znode names for ZK_REQUEST_THIN_WATCHES */
+    int count;                /* the number of elements in steps or in names */
     int delay_ms;
-    /* Private to the core, see zk_request.h. */
+    /* The remaining members are private to the core; see zk_request.h. */
     struct request *requester;
     struct ACL_vector own_acl; /* owned; acl may point to it */
     zkc_done_fn done;
-    bool is_pending_request; /* counted in core.pending_requests */
-    bool is_change;          /* counted in core.pending_changes */
-    bool is_awaited;         /* counted in requests.awaited */
-    unsigned weight;         /* counted in requests.background */
-    int retry_ms;            /* the last pause after a refusal; 0: none */
+    bool is_pending_request; /* the request is counted in core.pending_requests */
+    bool is_change;          /* the request is counted in core.pending_changes */
+    bool is_awaited;         /* the request is counted in requests.awaited */
+    unsigned weight;         /* the amount that this request adds to requests.background */
+    /* The latest delay before retrying this request after it was refused, or 0 if there was no
+     * retry. */
+    int retry_ms;
     zkc_after_fn wake;
     void *arg;
     char path[];
@@ -79,32 +89,44 @@ struct zk_request {
 
 enum { UNWATCH_DATA = 1, UNWATCH_CHILDREN = 2 };
 
-/* ---- process queries ----------------------------------------------------------------------------------------------------- */
+/* ---- process queries ------------------------------------------------------------------------- */
 
-/* The disposition of the signals that are pending for a blocked caller. */
+/* The effect that the pending signals will have on a process that is blocked in a FUSE request. */
 enum caller {
-    CALLER_WAITS, /* the signals can wait: SIGCHLD, or those of a runtime or profiler */
-    CALLER_ASKS,  /* a handler is to run: SIGINT, SIGTERM, SIGALRM ... */
-    CALLER_DIES,  /* a signal is fatal */
-    /* A signal stops the process. When the process continues, the kernel restarts an interrupted wait for a lock. */
+    /* The signals can wait until the call returns. Examples are SIGCHLD and the signals that a
+     * language runtime or a profiler uses. */
+    CALLER_WAITS,
+    CALLER_ASKS, /* a signal handler is due to run, as for SIGINT, SIGTERM or SIGALRM */
+    CALLER_DIES, /* a signal will kill the process */
+    /* A signal stops the process. When the process continues, the kernel restarts an interrupted
+     * wait for a lock. */
     CALLER_STOPS,
 };
 
-/* What the core asks /proc about proc_query.thread. Each comment describes the result, proc_query.found. Unless noted, a
- * predicate is false if the daemon cannot see the thread. */
+/* The facts that the core can look up in /proc about the thread in proc_query.thread. The comment
+ * on each kind describes the result, which is stored in proc_query.found. Unless noted otherwise, a
+ * boolean result is false if the daemon cannot see the thread. */
 enum proc_query_kind {
-    PROC_QUERY_SIGNALS, /* the enum caller for the thread's pending signals */
-    PROC_QUERY_PROCESS, /* the thread's process id; 0: not visible */
-    /* The program's monotonic start time if the option replacers names it; otherwise -1. */
+    PROC_QUERY_SIGNALS, /* the enum caller value for the thread's pending signals */
+    PROC_QUERY_PROCESS, /* the thread's process id, or 0 if the thread is not visible */
+    /* The monotonic start time of the thread's program if the mount option `replacers` names that
+     * program, and -1 otherwise. */
     PROC_QUERY_REPLACER,
-    PROC_QUERY_OFFSET,     /* the thread's offset in the file st_ino; -1: not open, or unknown */
-    PROC_QUERY_IS_ALIVE,   /* whether the process still runs */
-    PROC_QUERY_IS_UMOUNT,  /* whether the program is umount(8) */
-    PROC_QUERY_ONLY_READS, /* whether its system call only reads what it looks up */
-    PROC_QUERY_IS_SAME_PROCESS, /* whether opener is in its process, or PROC_QUERY_UNKNOWN */
-    PROC_QUERY_HAS_WRITER, /* whether its process or a child can write st_ino, or PROC_QUERY_UNKNOWN */
-    PROC_QUERY_IS_TRUNCATE,    /* whether its system call is truncate(2) */
-    PROC_QUERY_EDITS_IN_PLACE, /* whether its command line has the option -i.tmp */
+    /* The thread's offset in the file that st_ino identifies, or -1 if the file is not open or the
+     * offset is unknown. */
+    PROC_QUERY_OFFSET,
+    PROC_QUERY_IS_ALIVE,  /* whether the process still runs */
+    PROC_QUERY_IS_UMOUNT, /* whether the program is umount(8) */
+    /* Whether the thread's current system call only reads the path that it is looking up. */
+    PROC_QUERY_ONLY_READS,
+    /* Whether the thread in proc_query.opener belongs to the same process as the queried thread, or
+     * PROC_QUERY_UNKNOWN. */
+    PROC_QUERY_IS_SAME_PROCESS,
+    /* Whether the thread's process, or a child of that process, has the file st_ino open for
+     * writing, or PROC_QUERY_UNKNOWN. */
+    PROC_QUERY_HAS_WRITER,
+    PROC_QUERY_IS_TRUNCATE,    /* whether the thread's current system call is truncate(2) */
+    PROC_QUERY_EDITS_IN_PLACE, /* whether the thread's command line has the option -i.tmp */
     PROC_QUERY_COUNT,
 };
 
@@ -114,69 +136,86 @@ struct proc_query {
     enum proc_query_kind kind;
     pid_t thread;
     pid_t opener;
-    uint64_t st_ino; /* identifies the file; its path would differ in a container */
-    /* The file's number while it was in memory, which the kernel may still show. */
+    /* The file's inode number. A path could not identify the file, because paths differ inside a
+     * container. */
+    uint64_t st_ino;
+    /* The inode number that the file had while it existed only in memory. The kernel may still show
+     * this number. */
     uint64_t former_st_ino;
-    /* PROC_QUERY_OFFSET: the kernel says that the thread's system call is about a descriptor of the file. */
+    /* For PROC_QUERY_OFFSET: true if the kernel has indicated that the thread's system call
+     * operates on a descriptor of the file. */
     bool by_descriptor;
-    /* The result. */
+    /* The following members hold the result of the query. */
     int64_t found;
-    bool only_asks; /* PROC_QUERY_OFFSET: the call is fstat or lseek, and reads nothing */
-    bool is_pread;  /* PROC_QUERY_OFFSET: the call names its offset */
-    /* Private to the core, see action.h. */
+    /* For PROC_QUERY_OFFSET: true if the system call is fstat or lseek, which read no data. */
+    bool only_asks;
+    /* For PROC_QUERY_OFFSET: true if the system call passes an explicit offset, as pread does. */
+    bool is_pread;
+    /* The remaining members are private to the core; see action.h. */
     uint64_t id;
     void (*done)(void *arg, const struct proc_query *p);
 };
 
-/* ---- actions ------------------------------------------------------------------------------------------------------------- */
+/* ---- actions --------------------------------------------------------------------------------- */
 
-/* The comments name the members of struct action that each kind uses. */
+/* The kinds of action. The comment on each kind names the members of struct action that it uses. */
 enum action_kind {
-    ACTION_ZK_SEND, /* send mount_actions.zk_requests */
-    /* Reply to req with: */
-    ACTION_REPLY_ERR,    /* number, an errno or 0 */
-    ACTION_REPLY_ENTRY,  /* entry */
-    ACTION_REPLY_CREATE, /* entry and file */
-    ACTION_REPLY_OPEN,   /* file */
-    ACTION_REPLY_ATTR,   /* entry.attr and entry.attr_timeout */
-    ACTION_REPLY_BYTES,  /* number bytes of text */
-    ACTION_REPLY_WRITE,  /* number, the bytes written */
-    ACTION_REPLY_SIZE,   /* number, the buffer size for extended attributes */
-    ACTION_REPLY_POLL,   /* number, the events of poll(2) */
-    ACTION_REPLY_STATFS, /* statfs */
-    ACTION_REPLY_LOCK,   /* range */
-    /* Kernel notifications that do not block: */
-    ACTION_INVAL_ATTR, /* invalidate the attributes of ino */
-    ACTION_WAKE_POLL,  /* wake and free poll; if poll is NULL, number is the op.poll_id to wake */
-    ACTION_FREE_POLL,  /* only free poll */
-    /* Actions that may block, for the notifier threads only: */
-    ACTION_INVAL_PAGES, /* invalidate the attributes and pages of ino */
-    /* Raise the kernel's size of ino, by storing the one byte of text at the offset in number. */
+    ACTION_ZK_SEND, /* send the requests in mount_actions.zk_requests */
+    /* The following actions reply to the FUSE request in the member `req`. */
+    ACTION_REPLY_ERR,    /* reply with `number`, which is an errno or 0 */
+    ACTION_REPLY_ENTRY,  /* reply with the member `entry` */
+    ACTION_REPLY_CREATE, /* reply with the members `entry` and `file` */
+    ACTION_REPLY_OPEN,   /* reply with the member `file` */
+    ACTION_REPLY_ATTR,   /* reply with entry.attr and entry.attr_timeout */
+    ACTION_REPLY_BYTES,  /* reply with the first `number` bytes of `text` */
+    ACTION_REPLY_WRITE,  /* reply that `number` bytes were written */
+    ACTION_REPLY_SIZE,   /* reply with `number`, the buffer size for extended attributes */
+    ACTION_REPLY_POLL,   /* reply with the poll(2) events in `number` */
+    ACTION_REPLY_STATFS, /* reply with the member `statfs` */
+    ACTION_REPLY_LOCK,   /* reply with the lock in `range` */
+    /* The following actions notify the kernel, and do not block. */
+    ACTION_INVAL_ATTR, /* invalidate the attributes of the inode `ino` */
+    /* Wake the poll handle in `poll` and free it. If `poll` is NULL, `number` holds the op.poll_id
+     * of the handle to wake. */
+    ACTION_WAKE_POLL,
+    ACTION_FREE_POLL, /* free the poll handle in `poll` without waking it */
+    /* The following actions may block, so only the notifier threads execute them. */
+    ACTION_INVAL_PAGES, /* invalidate the attributes and cached pages of the inode `ino` */
+    /* Increase the file size that the kernel has cached for `ino`, by storing the single byte in
+     * `text` into the page cache at the offset `number`. */
     ACTION_STORE_BYTE,
-    ACTION_INVAL_ENTRY, /* invalidate the name text in the directory ino */
-    /* Like ACTION_INVAL_ENTRY, for a deleted file whose node id is in number. */
+    ACTION_INVAL_ENTRY, /* invalidate the entry named `text` in the directory `ino` */
+    /* Like ACTION_INVAL_ENTRY, but for a deleted file, whose node id is in `number`. */
     ACTION_DELETE_ENTRY,
-    /* Make the event helper raise an inotify event. number is the enum event_kind, text the path, and more a rename's old path. */
+    /* Make the event helper process raise an inotify event. `number` is the enum event_kind, `text`
+     * is the path, and `more` is the old path if the event is a rename. */
     ACTION_RAISE,
-    ACTION_SHRINK, /* have the helper make the kernel evict all unused dentries */
-    /* The rest: */
-    ACTION_PROC_QUERY, /* fill in the result of query */
-    /* Format the struct report in more; set text to the result and number to its length. */
+    ACTION_SHRINK, /* have the event helper make the kernel evict all unused dentries */
+    /* The remaining actions are neither FUSE replies nor kernel notifications. */
+    ACTION_PROC_QUERY, /* run the /proc query in `query`, and fill in its result */
+    /* Format the struct report that `more` points to. Store the resulting string in `text` and its
+     * length in `number`. */
     ACTION_PRINT,
-    ACTION_LOG, /* write text to the log: number is the enum log_level, module the module */
-    /* Record in the takeover state that the FUSE request in begun has had effects. If number is not 0, the request has
-     * succeeded. */
+    /* Write `text` to the log. `number` is the enum log_level, and `module` is the name of the
+     * logging module. */
+    ACTION_LOG,
+    /* Record in the state that is saved for a successor daemon that the FUSE request in `begun` has
+     * already had effects. If `number` is not 0, also record that the request has succeeded. */
     ACTION_BEGUN,
-    ACTION_TRIM,    /* return free memory to the system; number bytes have been freed */
-    ACTION_DRAINED, /* after MOUNT_ON_STOP: nothing is left to be stored */
-    ACTION_NOTHING, /* a barrier: reports that the preceding actions are complete */
+    ACTION_TRIM,    /* return free memory to the system; `number` bytes have been freed */
+    ACTION_DRAINED, /* report, after MOUNT_ON_STOP, that nothing is left to be stored */
+    /* Do nothing. The action serves as a barrier: its completion shows the core that the preceding
+     * actions are complete. */
+    ACTION_NOTHING,
 };
 
-/* When the I/O layer must report an executed action to the core, with MOUNT_ON_DONE. */
+/* Specifies when the I/O layer must send MOUNT_ON_DONE to the core after executing an action. */
 enum action_report {
     REPORT_NEVER,
     REPORT_FAILURE,
-    REPORT_DOUBT, /* if the action has failed, or another step has run since its own */
+    /* Report the action if it has failed, or if another step has run since the step that returned
+     * it. */
+    REPORT_DOUBT,
     REPORT_ALWAYS,
 };
 
@@ -186,7 +225,7 @@ struct action {
     fuse_req_t req;
     uint64_t ino;
     uint64_t number;
-    char *text; /* mount_actions_fini frees this and more */
+    char *text; /* mount_actions_fini frees both `text` and `more` */
     void *more;
     union {
         struct {
@@ -204,26 +243,29 @@ struct action {
     void *arg;
 };
 
-/* Most steps return at most this many actions, which then need no allocation. */
+/* The number of actions that a step can return without allocating memory. Most steps stay within
+ * this number. */
 enum { ACTIONS_INLINE = 4 };
 
-/* The output of one step. Must not be copied. */
+/* The output of one call of mount_step. The structure must not be copied. */
 struct mount_actions {
-    struct action *all; /* inline_storage, or owned */
+    struct action *all; /* points to inline_storage, or to an owned array */
     size_t count;
     size_t cap;
     struct list zk_requests; /* struct zk_request, oldest first */
-    /* If not 0, the step's operation has no reply yet. The I/O layer reports a signal to its caller as MOUNT_ON_SIGNAL with this
-     * id. */
+    /* If not 0, the FUSE request that this step handled has not been replied to yet. If the calling
+     * process then receives a signal, the I/O layer sends MOUNT_ON_SIGNAL with this id. */
     uint64_t waiting_id;
-    int64_t notify_ms; /* monotonic time of the next MOUNT_ON_NOTIFY; INT64_MAX: none */
-    /* The step handled the reply to a read, and its only actions are further reads. A successor can treat that reply as lost, so
-     * the I/O layer may postpone mount_save to a later step. */
+    /* The monotonic time at which the next MOUNT_ON_NOTIFY is due, or INT64_MAX if none is due. */
+    int64_t notify_ms;
+    /* True if the step handled the reply to a ZooKeeper read, and its only actions are further
+     * reads. A successor daemon can treat that reply as lost, so the I/O layer may postpone
+     * mount_save until a later step. */
     bool only_reads;
     struct action inline_storage[ACTIONS_INLINE];
 };
 
-/* Frees what the actions own, once they have been executed. */
+/* Frees the memory that the actions own. Call it after the actions have been executed. */
 void mount_actions_fini(struct mount_actions *actions);
 
 #endif

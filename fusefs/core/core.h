@@ -3,28 +3,33 @@
 #define FUSEFS_CORE_CORE_H
 
 /*
- * The state of one mount; private to fusefs/core. Every function of the core runs inside a step (mount.h), so there is no
- * concurrency. An operation that has to wait keeps its request (request.h) and a reference on each inode that it needs, and
- * continues in a callback in a later step (zk_request.h, action.h).
+ * Defines the state of one mount, which is private to fusefs/core. Every function of the core runs
+ * inside a call of mount_step (mount.h), so there is no concurrency. An operation that has to wait
+ * keeps its FUSE request (request.h) and a reference to each inode that it needs. It then continues
+ * in a callback during a later step (zk_request.h, action.h).
  *
- * The layers, lowest first. Each uses only those listed before it; mount.c dispatches events to all of them.
+ * The core is divided into the following layers, lowest first. Each layer uses only the layers
+ * listed before it, and mount.c dispatches events to all of them.
  *
  *      base/      names, values, ACLs, errors; no state of a mount
  *      tree/      the cache: inodes, listings, watch state
  *      step/      a step's input and output: FUSE requests, ZooKeeper requests, actions
  *      read/      fills and refreshes the cache
  *      file/      open files, commits, deferred creates, writeback
- *      compat/    for particular programs and kernels: decisions by name (names.h), scratch files, replacers, the page cache
+ *      compat/    support for particular programs and kernels: decisions based on a file's name
+ *                 (names.h), scratch files, replacers, the page cache
  *      notify/    kernel invalidation, inotify events, poll, cache eviction
  *      lock/      cluster-wide locks
- *      reply/     checks and replies that the next two share
+ *      reply/     checks and replies that control/ and ops/ share
  *      control/   the control directory, .zk
  *      ops/       the FUSE operations
- *      takeover/  saves and restores the state for a successor
+ *      takeover/  saves and restores the state for a successor daemon
  *
- * tests/lint-arrows reads this table, and the layer comments in struct core. Control passes upwards only through callbacks,
- * such as file/compat_hooks.h. The layers from read/ on are opaque in struct core. A layer's part of an inode or a handle is
- * opaque below that layer, and is allocated only for those that need it.
+ * tests/lint-arrows parses this table, and the comments that name the layers in struct core. A
+ * layer calls a higher layer only through callbacks, such as those in file/compat_hooks.h. From
+ * read/ upwards, each layer's state is opaque in struct core. The state that a layer attaches to an
+ * inode or a file handle is opaque to lower layers, and is allocated only for the inodes and
+ * handles that need it.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -70,36 +75,40 @@ struct writeback_timer;
 
 enum core_phase {
     CORE_SERVING,
-    CORE_STOPPING, /* stores what is only in memory, and sends no more notifications */
-    CORE_DRAINED,  /* has done so */
-    CORE_CLOSED,   /* the session is closed and the notifier thread has exited */
+    /* The mount is storing the data that exists only in memory, and sends no more notifications. */
+    CORE_STOPPING,
+    CORE_DRAINED, /* all data that existed only in memory has been stored */
+    CORE_CLOSED,  /* the session is closed and the notifier threads have exited */
 };
 
 struct core {
     const struct fusefs_options *options;
-    const struct ACL_vector *new_acl; /* that new znodes get */
-    size_t chroot_bytes;              /* length of the prefix of each path on the wire */
-    bool is_read_only;                /* the option ro, until the mount is made writable */
-    unsigned series_min;              /* see mount_setup */
-    bool is_privileged;               /* the daemon runs as root */
-    bool logs_calls;                  /* see mount_setup */
-    int64_t started_ms;               /* wall; the time of files that are no znodes */
+    const struct ACL_vector *new_acl; /* the default ACL of new znodes */
+    size_t chroot_bytes; /* length of the chroot, which prefixes each path on the wire */
+    bool is_read_only;   /* set by the option ro, until the mount is made writable */
+    unsigned series_min; /* see MOUNT_SERIES_MIN in mount.h */
+    bool is_privileged;  /* the daemon runs as root */
+    bool logs_calls;     /* failed calls are logged at the debug level */
+    /* The wall-clock time at which the mount started. Files that have no znode show this time. */
+    int64_t started_ms;
     enum core_phase phase;
 
-    /* Of the current step. */
+    /* The output and the time of the step that is currently running. */
     struct mount_actions *actions;
     struct mount_time now;
     struct zkc_state session;
     struct identity identity;
 
-    int64_t session_changes;    /* of the session's state, so far */
-    int64_t expired_session_id; /* the last session that is known to be lost; 0: none */
-    int64_t notified_zxid;     /* the last change that the previous connection reported: rescan.h */
-    unsigned tree_watch_round; /* connections so far, see tree_watch.c */
-    /* ZooKeeper requests that were issued, or deferred by a timer, and whose reply has not been handled. */
+    int64_t session_changes;    /* how often the session's state has changed so far */
+    int64_t expired_session_id; /* the last session that is known to have expired, or 0 */
+    /* The zxid up to which the previous connection delivered all watch events; see rescan.h. */
+    int64_t notified_zxid;
+    unsigned tree_watch_round; /* the number of connections so far; see tree_watch.c */
+    /* The number of ZooKeeper requests that have been issued, or deferred by a timer, and whose
+     * reply has not been handled yet. */
     size_t pending_requests;
-    size_t pending_changes; /* the writes among them */
-    bool has_locks;         /* one is held or awaited, as of the start of this step */
+    size_t pending_changes; /* how many of the pending requests are writes */
+    bool has_locks;         /* a lock was held or awaited when the current step began */
 
     struct stats stats;
 
@@ -121,16 +130,19 @@ struct core {
 
     /* file/ */
     const struct compat_hooks *compat;
-    void (*free_handle_parts)(struct handle *h); /* those of the layers above */
-    struct htable files;                         /* struct handle by fh, until it is freed */
-    uint64_t last_fh;                            /* of files and directories */
+    /* Frees the state that the higher layers have attached to a file handle. */
+    void (*free_handle_parts)(struct handle *h);
+    struct htable files; /* all struct handle not yet freed, keyed by fh */
+    uint64_t last_fh;    /* the latest fh given to a file or directory */
     struct deferred_creates *creates;
     struct former_acls *former_acls;
     struct stale_retries *stale_retries;
-    struct list appenders; /* struct handle, oldest first; see writeback_timer.h */
+    struct list appenders; /* appending handles, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
-    unsigned unattended_commits; /* those without a requester; an unmount waits for them */
-    bool has_warned_of_mode;     /* posix.h */
+    /* The number of commits that no FUSE request is waiting for. An unmount waits until they have
+     * finished. */
+    unsigned unattended_commits;
+    bool has_warned_of_mode; /* see posix.h */
 
     /* compat/ */
     struct deferred_unlinks *unlinks;
@@ -150,15 +162,15 @@ struct core {
     struct list services; /* see control_service.h */
 
     /* ops/ */
-    struct list dirs;         /* struct dir_handle that the kernel has open */
-    struct htable dirs_by_fh; /* the same */
+    struct list dirs;         /* each struct dir_handle that the kernel has open */
+    struct htable dirs_by_fh; /* the open directory handles, keyed by fh */
     struct create_run *create_run;
 
     /* takeover/ */
     struct takeover *takeover;
 };
 
-/* Drops a reference, which may free the inode. inode may be NULL. */
+/* Drops a reference to the inode, which may free it. inode may be NULL. */
 static inline void core_unref(struct core *core, struct inode *inode)
 {
     inode_unref(&core->cache.table, inode);
@@ -170,18 +182,20 @@ static inline struct inode *core_find_path(const struct core *core, const char *
     return inode_find_path(&core->cache.table, path);
 }
 
-/* Bytes of a request that are neither path nor value (measured on ZooKeeper 3.8.0). */
+/* The size of a ZooKeeper request without its path and value (measured on ZooKeeper 3.8.0). */
 enum { REQUEST_OVERHEAD_BYTES = 20 };
-/* What a multi adds to that: its headers, and a second step with this path. */
+/* The bytes that a multi adds to REQUEST_OVERHEAD_BYTES, for its headers and for a second
+ * operation. The path of the second operation is counted separately. */
 enum { MULTI_OVERHEAD_BYTES = 35 };
 
-/* Returns the size of a path on the wire. */
+/* Returns the size of a path on the wire, including the chroot. */
 static inline size_t core_path_bytes(const struct core *core, const char *path)
 {
     return core->chroot_bytes + strlen(path);
 }
 
-/* Returns the size of the largest value that fits a request for this path. A server disconnects a client that sends more. */
+/* Returns the size of the largest value that fits into a request for this path. A server
+ * disconnects a client that sends a larger request. */
 static inline size_t core_value_limit(const struct core *core, const char *path)
 {
     size_t used = REQUEST_OVERHEAD_BYTES + core_path_bytes(core, path);

@@ -2,7 +2,8 @@
 #ifndef FUSEFS_CORE_EVENTS_H
 #define FUSEFS_CORE_EVENTS_H
 
-/* The input of mount_step. mount.h explains steps, the event helper and takeovers. */
+/* Defines the events that the I/O layer passes to mount_step, the entry point of the mount's core.
+ * mount.h explains the terms step, event helper and takeover. */
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -19,9 +20,10 @@ struct action;
 struct identity;
 struct zk_request;
 
-/* ---- FUSE operations ----------------------------------------------------------------------------------------------------- */
+/* ---- FUSE operations ------------------------------------------------------------------------- */
 
-/* One for each low-level operation of libfuse that the mount implements, with the same name. */
+/* There is one value for each low-level libfuse operation that the mount implements, named after
+ * that operation. */
 enum op_kind {
     OP_LOOKUP,
     OP_FORGET,
@@ -60,58 +62,77 @@ enum op_kind {
     OP_FLOCK,
 };
 
-/* The arguments of an operation. Unused ones are zero. */
+/* The arguments of a FUSE operation. Members that the operation does not use are zero. */
 struct op {
     enum op_kind kind;
-    fuse_req_t req; /* gets exactly one reply; NULL for OP_FORGET */
-    pid_t thread;   /* the caller; 0: in another PID namespace, or the kernel */
-    uid_t uid;      /* the caller's file system user and group */
+    fuse_req_t req; /* the FUSE request, which gets exactly one reply; NULL for OP_FORGET */
+    /* The id of the calling thread, or 0 if the caller is in another PID namespace or is the kernel
+     * itself. */
+    pid_t thread;
+    uid_t uid; /* the caller's file system user and group */
     gid_t gid;
     bool is_helper; /* the caller is the event helper */
-    /* The inode's counter in mount_time.notifications when the request arrived. */
+    /* The value that the inode's invalidation counter (mount_time.notifications) had when the
+     * request arrived. */
     unsigned notifications;
-    uint64_t ino;           /* node id of the file, or of the directory that name is in */
-    const char *name;       /* of an entry, or of an extended attribute */
-    uint64_t new_dir;       /* OP_RENAME: node id of the target's directory */
+    uint64_t ino;     /* node id of the file, or of the directory that contains `name` */
+    const char *name; /* the name of a directory entry or of an extended attribute */
+    uint64_t new_dir; /* for OP_RENAME, the node id of the target's directory */
     const char *new_name;
-    bool has_file; /* file is valid: the operation uses an open file, or opens one */
+    /* True if the member `file` is valid, because the operation opens a file or uses an open
+     * file. */
+    bool has_file;
     struct fuse_file_info file;
-    /* The data to write, an attribute's value, or a link's target. OP_FORGET: an array of struct fuse_forget_data. */
+    /* The data to write, the value of an extended attribute, or the target of a symbolic link. For
+     * OP_FORGET, this is an array of struct fuse_forget_data. */
     const void *bytes;
-    size_t size; /* of bytes, or of the reply buffer */
+    size_t size; /* the length of `bytes`, or the size of the reply buffer */
     off_t offset;
-    /* Depends on the kind: the mode of a new file, or FUSE_SET_ATTR_, RENAME_, XATTR_, LOCK_ or _OK bits. OP_SETLK: nonzero if
-     * the caller waits for the lock. */
+    /* Depending on the operation, this holds the mode of a new file, or the FUSE_SET_ATTR_*,
+     * RENAME_*, XATTR_*, LOCK_* or *_OK bits. For OP_SETLK, it is nonzero if the caller waits for
+     * the lock. */
     unsigned flags;
-    struct stat attr;             /* OP_SETATTR; OP_MKNOD: st_rdev */
-    struct flock range;           /* OP_GETLK, OP_SETLK */
-    struct fuse_pollhandle *poll; /* OP_POLL: the core takes ownership; may be NULL */
-    uint64_t poll_id;             /* OP_POLL: the kernel's id of the poll handle */
+    struct stat attr;             /* for OP_SETATTR; OP_MKNOD uses only st_rdev */
+    struct flock range;           /* the lock, for OP_GETLK and OP_SETLK */
+    struct fuse_pollhandle *poll; /* for OP_POLL; the core takes ownership; may be NULL */
+    uint64_t poll_id;             /* for OP_POLL, the kernel's id of the poll handle */
     void *source;                 /* private to the I/O layer; valid during the step */
-    /* The predecessor began this operation (ACTION_BEGUN), so it may have had effects. */
+    /* True if the previous daemon had already begun this operation before the takeover
+     * (ACTION_BEGUN), so that the operation may have had effects. */
     bool is_begun;
 };
 
-/* ---- events -------------------------------------------------------------------------------------------------------------- */
+/* ---- events ---------------------------------------------------------------------------------- */
 
-/* The names before a colon are the members of mount_event that the kind sets. */
+/* The kinds of event. The comment on a kind names the members of struct mount_event that it
+ * sets. */
 enum mount_event_kind {
-    MOUNT_ON_START,     /* always the first event */
-    MOUNT_ON_RESTORE,   /* saved: the second event, if the mount is taken over */
-    MOUNT_ON_MOUNTED,   /* the kernel has mounted the file system */
-    MOUNT_ON_READY,     /* the daemon has reported its start, and the log is open */
-    MOUNT_ON_OP,        /* op: the kernel has sent a request */
-    MOUNT_ON_SIGNAL,    /* id: FUSE_INTERRUPT for an operation that is or was pending */
-    MOUNT_ON_REPLY,     /* zk_request, result: a request or a timer has completed */
-    MOUNT_ON_WATCH,     /* type, path: a watch has fired */
-    MOUNT_ON_CHILD,     /* type, path, name: a recursive watch reports a directory entry */
-    MOUNT_ON_SESSION,   /* session: the session's state has changed */
-    MOUNT_ON_DONE,      /* action, err: the action has completed with 0 or -errno */
-    MOUNT_ON_NOTIFY,    /* a notifier thread is idle */
-    MOUNT_ON_LEAVE,     /* a takeover is next; finish work that the state omits */
-    MOUNT_ON_DETACHED,  /* the kernel has unmounted, and discarded its queued requests */
-    MOUNT_ON_STOP,      /* shutdown begins; store the files that are only in memory */
-    MOUNT_ON_CLOSED,    /* session and notifiers have ended; reply to all requests */
+    MOUNT_ON_START, /* always the first event */
+    /* Restore the previous daemon's state from the member `saved`. If the mount is being taken
+     * over, this is the second event. */
+    MOUNT_ON_RESTORE,
+    MOUNT_ON_MOUNTED, /* the kernel has mounted the file system */
+    MOUNT_ON_READY,   /* the daemon has reported its start, and the log is open */
+    MOUNT_ON_OP,      /* the kernel has sent the request in `op` */
+    /* The kernel has sent FUSE_INTERRUPT for the operation with the given `id`, which is pending or
+     * was pending earlier. */
+    MOUNT_ON_SIGNAL,
+    MOUNT_ON_REPLY, /* the request or timer `zk_request` has completed with `result` */
+    MOUNT_ON_WATCH, /* a watch has fired; sets `type` and `path` */
+    /* A recursive watch has reported a change to a directory entry. The event sets `type`, `path`
+     * and `name`. */
+    MOUNT_ON_CHILD,
+    MOUNT_ON_SESSION, /* the session's state has changed; sets `session` */
+    MOUNT_ON_DONE,    /* `action` has completed; `err` is 0 or a negative errno */
+    MOUNT_ON_NOTIFY,  /* a notifier thread is idle */
+    /* Another daemon is about to take over the mount, so the core must finish the work that the
+     * saved state does not cover. */
+    MOUNT_ON_LEAVE,
+    MOUNT_ON_DETACHED, /* the kernel has unmounted, and discarded its queued requests */
+    MOUNT_ON_STOP,     /* shutdown begins; store the files that are only in memory */
+    /* The session and the notifier threads have ended, so the core must reply to all remaining FUSE
+     * requests. */
+    MOUNT_ON_CLOSED,
     MOUNT_ON_UNMOUNTED, /* always the last event; open files count as closed */
 };
 
@@ -121,32 +142,38 @@ struct mount_time {
     int64_t us;      /* monotonic */
     int64_t ms;      /* monotonic */
     int64_t wall_ms; /* since 1970 */
-    /* Sequence counters, indexed by node id modulo MOUNT_NOTIFICATION_COUNTS, that advance before and after each
-     * ACTION_INVAL_ATTR and ACTION_INVAL_PAGES. The kernel discards attributes that it requested before an invalidation. */
+    /* An array of sequence counters, indexed by node id modulo MOUNT_NOTIFICATION_COUNTS. An
+     * inode's counter advances before and after each ACTION_INVAL_ATTR and ACTION_INVAL_PAGES. The
+     * core needs the counters because the kernel discards attributes that it requested before an
+     * invalidation. */
     const atomic_uint *notifications;
 };
 
-/* The takeover state that the predecessor has written with mount_save. */
+/* The state that the previous daemon wrote with mount_save, from which this daemon takes over. */
 struct mount_saved {
     const uint8_t *log;
     size_t len;
-    bool is_restored; /* set by the step; false: the log is damaged, and the mount must not serve */
-    /* The login differs from the predecessor's, so the mount must not serve the saved values. */
+    /* The step sets this member. If it is false, the saved log is damaged, and the mount must not
+     * serve requests. */
+    bool is_restored;
+    /* True if this daemon logs in to ZooKeeper with other credentials than the previous daemon did.
+     * The mount must then not serve the cached znode values from the saved state. */
     bool has_other_login;
 };
 
 struct mount_event {
     enum mount_event_kind kind;
-    /* Set for every event. */
+    /* The following members are set for every event. */
     struct mount_time now;
     struct zkc_state state;
-    const struct identity *identity; /* the session's login; NULL: unchanged */
-    /* Set according to the kind, and borrowed for the step. */
+    const struct identity *identity; /* the session's identity, or NULL if it is unchanged */
+    /* The following members are set depending on the kind of event. The pointers are borrowed for
+     * the duration of the step. */
     const struct op *op;
     uint64_t id;
     struct zk_request *zk_request;
     const struct zkc_result *result;
-    int type; /* ZOO_CHANGED_EVENT ... */
+    int type; /* the type of a watch event, such as ZOO_CHANGED_EVENT */
     const char *path;
     const char *name;
     enum zkc_event session;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The invariants of open files and unstored bytes; see mount_find_broken_invariant. */
+/* Checks the invariants of open files and of data that has not been stored in ZooKeeper yet. The
+ * entry point is mount_find_broken_invariant. */
 #include "common/list.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
@@ -7,7 +8,8 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 
-/* Keeps the first rule that is broken. */
+/* Stores the rule in *broken if the rule does not hold, unless an earlier rule is already stored
+ * there. */
 static void require(const char **broken, bool holds, const char *rule)
 {
     if (!holds && !*broken) {

@@ -3,8 +3,9 @@
 #define FUSEFS_CORE_MOUNT_H
 
 /*
- * START HERE: a mount as one pure function. mount_step(core, event, actions) handles one event and returns the actions to
- * take. The core has no clock, thread, lock or descriptor; the I/O layer, fusefs/runtime, has them.
+ * START HERE. The logic of a mount is one pure function: mount_step handles one event and returns
+ * the actions to take. This core has no clock, thread, lock or file descriptor. Those belong to the
+ * I/O layer, fusefs/runtime.
  *
  *      events.h                                    actions.h
  *      FUSE request ---------+                +--> FUSE reply
@@ -14,17 +15,21 @@
  *      timer expired --------+                +--> query /proc
  *      action completed -----+                +--> start a timer
  *
- * The caller guarantees:
+ * A step is one call of mount_step. The event helper is a child process whose system calls on the
+ * mount make the kernel raise inotify events. In a takeover, a new daemon (the successor) continues
+ * the mount from the state that the previous daemon (the predecessor) has saved.
+ *
+ * The caller guarantees the following:
  *
  *      1. Steps do not overlap.
  *      2. Every action is executed, in order, after its step has returned.
- *      3. ZooKeeper requests are sent in the order of their steps, and each gets one MOUNT_ON_REPLY.
- *      4. MOUNT_ON_NOTIFY comes from one of two notifier threads, which serve no FUSE requests. Only their steps return actions
- *         that block. At most one waits for the event helper, so the other is free for invalidations.
- *      5. The release barrier: an OP_RELEASE is handled before any operation that the kernel sent after it.
- *
- * A step is one call of mount_step. The event helper is a child process whose system calls on the mount make the kernel raise
- * inotify events. In a takeover a new daemon, the successor, continues the mount from the state that its predecessor has saved.
+ *      3. ZooKeeper requests are sent in the order of their steps, and each gets one
+ *         MOUNT_ON_REPLY.
+ *      4. MOUNT_ON_NOTIFY comes from one of two notifier threads, which serve no FUSE requests.
+ *         Only their steps return actions that block. At most one of these threads waits for the
+ *         event helper, so the other is free to send invalidations.
+ *      5. An OP_RELEASE is handled before any operation that the kernel sent after it. This is
+ *         called the release barrier.
  *
  * Read core.h next for the layers, and file/handle.h for open files.
  */
@@ -44,59 +49,70 @@ struct record_log;
 /* The default limit on background requests in flight; see read/background.h. */
 enum { MOUNT_WINDOW = 512 };
 
-/* If a directory has at least this many entries, the mount sets their watches with one setWatches, and reads each entry with one
- * getACL. */
+/* If a directory has at least this many entries, the mount sets the watches on all entries with a
+ * single setWatches request, and reads each entry with a single getACL. */
 enum { MOUNT_SERIES_MIN = 8 };
 
-/* The pointers are borrowed for the mount's lifetime. */
+/* The settings of a new mount. The pointers are borrowed for the mount's lifetime. */
 struct mount_setup {
     const struct fusefs_options *options;
     const struct ACL_vector *new_acl; /* the default ACL of new znodes */
     const char *host;                 /* this host's name, for lock znodes */
     bool is_privileged;               /* the daemon runs as root */
     bool logs_calls;                  /* log failed calls, at the debug level */
-    unsigned window;                  /* background requests in flight; 0: MOUNT_WINDOW */
-    unsigned series_min;              /* 0: MOUNT_SERIES_MIN */
-    uint64_t seed;                    /* random; for hash tables */
-    uint8_t secret[16];               /* random; the source of the GUIDs in lock names */
+    /* The limit on background requests in flight, or 0 for the default, MOUNT_WINDOW. */
+    unsigned window;
+    unsigned series_min; /* overrides MOUNT_SERIES_MIN if not 0 */
+    uint64_t seed;       /* a random seed for hash tables */
+    uint8_t secret[16];  /* random bytes from which the GUIDs in lock names derive */
 };
 
 /* Returns a mount with an empty cache. */
 struct core *mount_new(const struct mount_setup *setup);
 
-/* Handles the event and fills in actions, which need not be initialized. Cannot fail: errors become replies. */
+/* Handles the event and fills in actions, which need not be initialized. Cannot fail: errors become
+ * replies. */
 void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions);
 
-/* Returns the first invariant that the last step has left broken, as a static text, or NULL. It visits every inode, so only
- * tests and the simulator call it. */
+/* Returns a static string that describes the first invariant that the last step left broken, or
+ * NULL if all invariants hold. The function visits every inode, so only tests and the simulator
+ * call it. */
 const char *mount_find_broken_invariant(struct core *core);
 
-/* Appends the takeover state to the log: all of it if is_whole, otherwise the changes since the last call. The caller must save
- * a step before it executes that step's actions, or a successor cannot continue from the log. mount_actions.only_reads marks the
- * exception. */
+/* Appends to the log the state that a successor daemon needs in order to take over the mount. It
+ * appends the whole state if is_whole is true, and otherwise the changes since the last call. The
+ * caller must save the state after a step and before executing that step's actions, or a successor
+ * cannot continue from the log. The exception is a step that sets mount_actions.only_reads. */
 void mount_save(struct core *core, struct record_log *log, bool is_whole);
 
-/* Starts an incremental copy of the whole state. Each later mount_save appends a few hundred inodes of it. */
+/* Starts an incremental copy of the mount's whole state. Each later call of mount_save appends a
+ * few hundred more inodes to the log. */
 void mount_begin_copy(struct core *core);
-/* Whether the incremental copy is still in progress. Once it is complete, a successor needs no earlier record. */
+/* Returns true while the copy that mount_begin_copy started is in progress. Once the copy is
+ * complete, a successor daemon needs no record from before it. */
 bool mount_is_copying(const struct core *core);
 
-/* Returns the number of inodes. A copy of the whole state has a record for each. */
+/* Returns the number of inodes. A copy of the mount's whole state has one record for each inode. */
 size_t mount_inode_count(const struct core *core);
 
-/* Whether a ZooKeeper write is in flight. */
+/* Returns true if a ZooKeeper write is in flight. */
 bool mount_is_changing(const struct core *core);
-/* Whether a write that MOUNT_ON_LEAVE tries to cancel still has no result. If the result is ZKC_WITHDRAWN, the write was never
- * sent, and its FUSE request fails with EINTR. */
+/* Returns true if a write that MOUNT_ON_LEAVE is trying to cancel has no result yet. If the result
+ * turns out to be ZKC_WITHDRAWN, the write was never sent, and its FUSE request fails with
+ * EINTR. */
 bool mount_is_withdrawing(const struct core *core);
 
-/* Whether the holder of a lock may still rely on its user.zk.lease. Closing the session would release the lock early. */
+/* Returns true if the holder of a lock may still rely on the lease that it read from the attribute
+ * user.zk.lease. Closing the session would release the lock before the lease ends. */
 bool mount_has_lease(const struct core *core, int64_t now_ms);
 
-/* Whether the watch event reports a change of a directory with user.zk.quiet: of its names, or of an entry's data. */
+/* Returns true if the watch event concerns a directory that is marked with user.zk.quiet: either
+ * its list of entries or the data of one of its entries has changed. */
 bool mount_is_quiet_event(const struct core *core, int type, const char *path);
 
-/* Calls fn for each file that is still only in memory, so that the caller can rescue it. */
+/* Calls fn for each file that still exists only in memory, so that the caller can rescue its
+ * contents. It skips files that are deleted or had a write error, and new files that are still
+ * being written, unless they are being appended to. */
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg);

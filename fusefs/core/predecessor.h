@@ -2,35 +2,40 @@
 #ifndef FUSEFS_CORE_PREDECESSOR_H
 #define FUSEFS_CORE_PREDECESSOR_H
 
-/* What a daemon reads from its predecessor's saved state before it decides on a takeover. */
+/* Lets a new daemon inspect the state that the previous daemon (its predecessor) has saved, before
+ * it decides whether to take over the mount. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct fusefs_options;
 
-/* What is known of a daemon's options; all 0 if it has saved none. */
+/* What is known about the previous daemon's options. All members are 0 if that daemon saved no
+ * options. */
 struct mount_predecessor {
     bool has_posix;
-    bool has_other_acl; /* than the successor */
+    bool has_other_acl; /* its option acl differs from the new daemon's */
     int session_timeout_ms;
     int max_data;
 };
 
-/* Returns why a mount that has saved this log cannot continue with these options, for the caller to free; NULL if it can. */
+/* Checks whether the mount that saved this log can continue with the given options. Returns NULL if
+ * it can, and otherwise a string with the reason, which the caller frees. */
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
                           const struct mount_predecessor *known);
-/* Whether the mount that has saved this log refuses changes. */
+/* Returns true if the mount that saved this log was read-only. */
 bool mount_was_read_only(const uint8_t *log, size_t len);
 
 enum mount_access {
     MOUNT_ACCESS_READ,
     MOUNT_ACCESS_WRITE,
-    MOUNT_ACCESS_CREATE, /* of a child */
+    MOUNT_ACCESS_CREATE, /* permission to create a child */
     MOUNT_ACCESS_DELETE,
 };
 
-/* Calls fn for what that mount depends on: open and unstored files, some directories that it may read, and the znodes of its locks and services. */
+/* Calls fn for each path that the mount saved in this log needs access to. These paths are its open
+ * files, its files with unstored data, some of the directories that it may read, and the znodes of
+ * its locks and services. */
 void mount_each_access(const uint8_t *log, size_t len,
                        void (*fn)(void *arg, enum mount_access access, const char *path),
                        void *arg);
