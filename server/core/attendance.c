@@ -37,7 +37,8 @@ enum attendance attendance_of(const struct zab *z, int64_t sid)
         buf_fini(&now);
         return a;
     }
-    /* A leader that says it names at least the learner that it tells. */
+    /* If the leader reports its learners at all, its list includes this learner and is not
+     * empty. */
     bool is_told = z->role != STATE_LOOKING && z->learner.attendance.len > 0;
     return is_told ? find(&z->learner.attendance, sid) : ATTENDANCE_UNKNOWN;
 }

@@ -3,8 +3,10 @@
 #define SERVER_CORE_ATTENDANCE_H
 
 /*
- * Who follows the leader, for people who look at any of its servers. The leader knows; those of its learners that are of
- * our kind hear it with each PING (quorum-protocol 4). Nothing is decided by it. Thread: the core's. Pure.
+ * Tracks which members follow the leader, so that any server can show this to an operator. The
+ * leader knows its learners, and sends the list with each PING to the learners that run zkserver
+ * (quorum-protocol 4). No protocol decision depends on the list. The module does no I/O, and runs
+ * on the core's thread.
  */
 #include <stdint.h>
 
@@ -13,16 +15,18 @@
 struct zab;
 
 enum attendance {
-    ATTENDANCE_UNKNOWN, /* there is no leader, or it does not say */
+    ATTENDANCE_UNKNOWN, /* there is no leader, or the leader does not report its learners */
     ATTENDANCE_AWAY,
-    ATTENDANCE_SYNCING, /* it is being sent the history */
+    ATTENDANCE_SYNCING, /* the leader is still sending its history to the server */
     ATTENDANCE_SYNCED,
 };
 
-/* Appends what a leader's PING says: id, and whether it has the history, of each member that follows. A thousand observers that
- * are in no configuration do not count. */
+/* Appends the list of learners for the leader's PING: the id of each connected member, and whether
+ * that member is synchronised. Observers that are not in the configuration are left out, because
+ * there may be a thousand of them. */
 void attendance_encode(const struct zab *z, struct buf *out);
-/* Returns how a server follows that is neither this one nor its leader. */
+/* Returns whether the server sid is away, synchronising with the leader, or synchronised. sid must
+ * be neither this server nor its leader. */
 enum attendance attendance_of(const struct zab *z, int64_t sid);
 
 #endif

@@ -16,9 +16,10 @@ enum { FORK_FIELDS = 10 };
 
 static const char fork_key[] = "\n#fork=1,";
 
-/* ---- the point ------------------------------------------------------------------------------- */
+/* ---- the point where the histories diverged -------------------------------------------------- */
 
-/* The tree's digest omits what is below /zookeeper. Of that, clients write only the limits of quotas. */
+/* Returns a digest of the quota limits. The tree's own digest omits the znodes below /zookeeper,
+ * and the quota limits are the only data that clients write there. */
 static uint64_t digest_quotas(const struct data_tree *t)
 {
     uint64_t sum = 0;
@@ -36,8 +37,10 @@ int64_t fork_digest_tree(const struct data_tree *t)
     return (int64_t)((t->digest + digest_quotas(t)) & INT64_MAX);
 }
 
-/* Covers only what no expiry changes. So it leaves out ephemerals, the containers that existed at zxid or never had data, as those
- * of locks, and each parent's record of its children. */
+/* Returns a digest of the parts of the tree that do not change when a session or a container
+ * expires. The digest leaves out ephemeral znodes and each parent's cversion and pzxid. It also
+ * leaves out containers that are unmodified since zxid or never had data, such as the containers of
+ * locks. */
 static int64_t digest_persistent(const struct data_tree *t, int64_t zxid)
 {
     uint64_t sum = digest_quotas(t);
@@ -95,16 +98,20 @@ int64_t fork_find_shared(const struct fork *a, const struct fork *b)
     return b->parent_sid == a->sid ? b->parent_zxid : 0;
 }
 
-/* ---- writes after the point ------------------------------------------------------------------ */
+/* ---- client writes after the histories diverged ---------------------------------------------- */
 
-/* The tables are sets of hashes. */
+/* The state of a search for client writes after the point where the histories diverged. Each hash
+ * table is used as a set of hash values. */
 struct write_search {
     const struct data_tree *tree;
     enum fork_locks locks;
-    struct htable sessions;   /* that began after the point */
-    struct htable ephemerals; /* the paths of those that were created after the point */
-    struct htable editors;    /* older sessions that have changed an older znode, until they end */
-    bool needs_digest;        /* it shows whether a change was of a persistent znode */
+    struct htable sessions; /* sessions that were created after the histories diverged */
+    /* Paths of ephemerals that were created after the histories diverged. */
+    struct htable ephemerals;
+    /* Sessions from before the histories diverged that have since changed or deleted a znode, and
+     * are still open. */
+    struct htable editors;
+    bool needs_digest; /* true if only the digest can show whether a persistent znode has changed */
     bool is_found;
 };
 
@@ -132,7 +139,9 @@ static uint64_t hash_session(const struct txn_header *hdr)
     return hash_u64((uint64_t)hdr->session_id, 0);
 }
 
-/* Whether the ephemeral still exists, in a session that the other side may know. */
+/* Returns true if a client could miss the ephemeral znode of this create operation on the other
+ * side of the diverged histories. That is so if the znode still exists and its session was created
+ * before the histories diverged. */
 static bool may_be_missed(const struct write_search *s, const struct txn_op *create)
 {
     const struct txn_header *hdr = &create->txn.hdr;
@@ -141,11 +150,13 @@ static bool may_be_missed(const struct write_search *s, const struct txn_op *cre
     return exists && !htable_first(&s->sessions, hash_session(hdr));
 }
 
-/* What the search can tell about a znode. Only the txn that creates a znode shows its kind. */
+/* The kinds of znodes that the search for writes distinguishes. Only the txn that creates a znode
+ * shows whether the znode is ephemeral or a container. */
 enum subject {
     SUBJECT_PIN,
-    SUBJECT_TRANSIENT,     /* an ephemeral from after the point, which no client can miss */
-    SUBJECT_NEW_CONTAINER, /* a container that this txn creates */
+    /* An ephemeral that was created after the histories diverged, and that no client can miss. */
+    SUBJECT_TRANSIENT,
+    SUBJECT_NEW_CONTAINER, /* a container that the current txn creates */
     SUBJECT_OTHER,
     SUBJECTS,
 };
@@ -155,11 +166,15 @@ enum operation { CREATE, SET_DATA, SET_ACL, DELETE, EXPIRE, OPERATIONS };
 enum verdict {
     NO_WRITE,
     WRITE,
-    BY_DIGEST, /* It is a write if the digest of the persistent znodes has changed. */
-    EDIT,      /* As BY_DIGEST, and also a write while its session, if an older one, lasts. */
+    /* The operation counts as a write if the digest of the persistent znodes has changed. */
+    BY_DIGEST,
+    /* The operation counts as a write if the digest of the persistent znodes has changed, or if its
+     * session was created before the histories diverged and is still open. */
+    EDIT,
 };
 
-/* Together with digest_persistent, this table yields the one in docs/reference/serving-alone.md. */
+/* Decides whether an operation counts as a client's write, by the kind of znode. This table and
+ * digest_persistent together implement the table in docs/reference/serving-alone.md. */
 /* clang-format off */
 static const enum verdict verdicts[SUBJECTS][OPERATIONS] = {
     /*                          CREATE     SET_DATA  SET_ACL   DELETE    EXPIRE */
@@ -218,7 +233,8 @@ static void note_op(void *arg, const struct txn_op *op)
     if (verdict == NO_WRITE) {
         return;
     }
-    /* The digest shows neither a txn that is not applied yet, nor most changes below /zookeeper. */
+    /* The digest does not reflect txns that are not applied yet, or most changes below
+     * /zookeeper. */
     bool is_digested = hdr->zxid <= s->tree->last_zxid && !path_is_below(op->path, "/zookeeper");
     s->is_found |= verdict == WRITE || !is_digested;
     s->needs_digest = true;
@@ -278,7 +294,7 @@ int64_t fork_find_complete(const struct history *h, int64_t zxid)
     return has_skipped && last >= 0 && last < zxid ? last : zxid;
 }
 
-/* ---- text ------------------------------------------------------------------------------------ */
+/* ---- printing and parsing -------------------------------------------------------------------- */
 
 void fork_print(const struct fork *f, struct buf *out)
 {

@@ -3,58 +3,77 @@
 #define SERVER_CORE_FORK_H
 
 /*
- * A fork begins when a member serves without its quorum, and without an operator's command (ZAB-24). Epochs and zxids do not
- * order the two sides after that point, so the servers of the new side record the point and announce it. This module has that
- * record, and finds out whether a history has a client's write after the point. zab_fork.h decides what follows. Pure.
+ * Records where two histories of transactions have diverged, and finds out whether a client has
+ * written since then (ZAB-24).
+ *
+ * Histories diverge when a member serves without its quorum, and no operator has commanded that.
+ * That member and the servers that join it are the "new side", and the other members are the "old
+ * side". After the point of divergence, epochs and zxids no longer show which side is ahead. The
+ * servers of the new side therefore record the point and announce it. zab_fork.h decides how a
+ * server reacts. The module does no I/O.
  */
 #include "server/core/history.h"
 #include "server/tree/data_tree.h"
 
-/* The values are stored and sent. */
+/* What has become of a member that left its quorum, so that the histories diverged. The values are
+ * stored on disk and sent to other servers, so they must not change. */
 enum fork_stage {
     FORK_NONE,
-    FORK_STANDALONE, /* the member has run standalone, and has had no leader since */
-    FORK_LONE,       /* it is the only voter of a list that it took by itself */
-    FORK_GROWN,      /* its side has other voters by now */
-    FORK_REJOINED,   /* after running standalone, it was elected by a quorum of the old list */
+    FORK_STANDALONE, /* the member has run standalone, and has had no leader since then */
+    FORK_LONE,       /* the member is the only voter of a member list that it activated by itself */
+    FORK_GROWN,      /* other voters have since joined the member that left */
+    FORK_REJOINED, /* the member ran standalone, and a quorum of its old ensemble then elected it */
 };
 
 struct fork_point {
-    int64_t zxid;   /* the new side has every txn that was committed up to here */
-    int64_t digest; /* of the persistent znodes at that zxid; 0: unknown */
+    int64_t zxid;   /* the member that left has every txn that was committed up to this zxid */
+    int64_t digest; /* digest of the persistent znodes at zxid, or 0 if unknown */
 };
 
 struct fork {
     enum fork_stage stage;
-    int64_t sid; /* of the member that left */
+    int64_t sid; /* the id of the member that left its quorum */
     struct fork_point point;
-    int64_t epoch; /* in which it reached its stage; 0 at FORK_STANDALONE */
-    /* This server came to the new side with a member's data, which had no write after the point. */
+    int64_t epoch; /* the epoch in which the stage was reached; 0 at FORK_STANDALONE */
+    /* True if this server was a member with its own data when it joined the side that left the
+     * quorum, and those data had no client write after the point where the histories diverged. */
     bool is_witness;
-    /* Set if the member had followed a lone voter. The point is then that voter's. */
+    /* If the member that left had been following a lone voter (a server that had itself left its
+     * quorum), this is that voter's id. The field point is then where that voter's history
+     * diverged. */
     int64_t parent_sid;
-    int64_t parent_zxid; /* at which the member left that voter; 0: there was none */
-    /* The point and the epoch of the fork before this one; 0: there was none. */
+    /* The zxid at which the member left the voter parent_sid, or 0 if it followed no such voter. */
+    int64_t parent_zxid;
+    /* The zxid and the epoch of the previous time that histories diverged, or 0 if they never
+     * did. */
     int64_t previous_zxid;
     int64_t previous_epoch;
 };
 
-/* Returns a digest of all that clients have written. O(quotas). */
+/* Returns a digest of everything that clients have written to the tree. Takes time proportional to
+ * the number of quotas. */
 int64_t fork_digest_tree(const struct data_tree *t);
-/* Returns the point at which a server with this tree leaves. zxid is its position (zxid_position). O(tree). */
+/* Returns the point at which a server's history diverges if the server leaves its quorum with the
+ * tree t. zxid is how far the server's history reaches (see zxid_position). Walks the whole
+ * tree. */
 struct fork_point fork_point_at(const struct data_tree *t, int64_t zxid);
-/* Returns the fork of a member that leaves at the point. old is its present fork, whose point stays if it is open and earlier. */
+/* Returns the record of diverged histories for the member sid, which leaves its quorum at the given
+ * point. old is the member's current record. If old is still open (see fork_is_open) and has an
+ * earlier point, the new record keeps the earlier point. */
 struct fork fork_begin(const struct fork *old, enum fork_stage stage, int64_t sid,
                        struct fork_point point);
 
-/* Whether no leader has followed `restore` or `force-members`. An operator has then chosen this history, and it begins no fork. */
+/* Returns true if `restore` or `force-members` has run and the server has had no leader since. In
+ * that case an operator has chosen this history, so serving alone is not recorded as a divergence
+ * of histories. */
 static inline bool fork_is_commanded(int64_t accepted_epoch, int64_t current_epoch,
                                      int64_t restored_epoch)
 {
     return accepted_epoch == restored_epoch && current_epoch < restored_epoch;
 }
 
-/* Whether the new side has had no quorum of several voters yet. */
+/* Returns true if a member has left its quorum, and has not yet been part of a quorum of several
+ * voters again. */
 static inline bool fork_is_open(const struct fork *f)
 {
     return f->stage == FORK_STANDALONE || f->stage == FORK_LONE;
@@ -66,24 +85,37 @@ static inline bool fork_is_same(const struct fork *a, const struct fork *b)
            a->point.zxid == b->point.zxid;
 }
 
-/* Returns up to which zxid both sides have the history of the same lone voter; 0 if there is no such voter. */
+/* If the servers with the records a and b both have the history of the same lone voter (a server
+ * that left its quorum), returns the zxid up to which they share that history. Otherwise returns
+ * 0. */
 int64_t fork_find_shared(const struct fork *a, const struct fork *b);
 
-/* Whether an older session's change of an ephemeral, such as a lock's entry, is a write. */
+/* Selects whether fork_has_writes counts a change of an ephemeral znode, such as a lock's entry, as
+ * a write if the session was created before the histories diverged. */
 enum fork_locks { FORK_LOCKS_COUNT, FORK_LOCKS_IGNORED };
 
-/* Whether the history has a client's write after the point. Sessions, pins and expiries are no writes. Nor is a change of an
- * ephemeral, unless its session began before the point and still exists: that client could miss it on the other side. Where the
- * txns in memory do not tell, or do not reach back to the point, the digest decides, in O(tree). */
+/*
+ * Returns true if the history contains a client's write after the point where the histories
+ * diverged.
+ *
+ * Creating or closing a session, changing a pin (a mount's znode below /zookeeper/zkfs) and the
+ * expiry of a znode do not count as writes. A change of an ephemeral znode counts only if its
+ * session was created before the point and still exists, because that client could miss the change
+ * on the other side. If the txns in memory are inconclusive or do not reach back to the point, the
+ * function compares digests, which walks the whole tree.
+ */
 bool fork_has_writes(const struct data_tree *t, const struct history *h, struct fork_point point,
                      enum fork_locks locks);
-/* Returns up to which zxid, at most the given one, the history has every committed txn. That is an earlier one only if the txns in
- * memory show that a quorum skipped epochs there, because it needed an emptied member (D7). */
+/* Returns the zxid up to which the history is known to have every committed txn. This is normally
+ * the given zxid. It is an earlier zxid only if the txns in memory show that a quorum skipped
+ * epochs there, because the quorum needed a member that had lost its data (D7). */
 int64_t fork_find_complete(const struct history *h, int64_t zxid);
 
-/* Appends "\n#fork=1," and the fields in the order of the struct, unless the stage is FORK_NONE. */
+/* Appends the record f as a line of text: "\n#fork=1," and then the fields in the order of the
+ * struct. Appends nothing if the stage is FORK_NONE. */
 void fork_print(const struct fork *f, struct buf *out);
-/* Returns all zero if text has no valid line of that form. */
+/* Parses the line that fork_print writes. Returns a zeroed struct if text has no valid such
+ * line. */
 struct fork fork_parse(struct slice text);
 
 #endif

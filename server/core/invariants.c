@@ -13,7 +13,7 @@
         }                                                                                          \
     } while (0)
 
-/* Returns the zxid of the first proposal that is not delivered; INT64_MAX: there is none. */
+/* Returns the zxid of the first undelivered proposal, or INT64_MAX if there is none. */
 static int64_t first_in_flight(const struct history *h)
 {
     const struct list *all = &h->inflight;
@@ -42,7 +42,7 @@ static const char *of_serving(const struct zab *z, const struct zab_marks *befor
     return NULL;
 }
 
-/* For a leader of others, once it proposes. */
+/* Checks the invariants of an ensemble's leader that has reached the broadcast phase. */
 static const char *of_leader(const struct zab *z)
 {
     const struct leader *l = &z->leader;
@@ -57,7 +57,7 @@ static const char *of_leader(const struct zab *z)
     return NULL;
 }
 
-/* For a follower or an observer, once it has acked NEWLEADER. */
+/* Checks the invariants of a follower or an observer that has acked NEWLEADER. */
 static const char *of_learner(const struct zab *z)
 {
     const struct learner *l = &z->learner;
@@ -78,7 +78,8 @@ static const char *of_role(const struct zab *z)
 
 struct zab_marks invariants_mark(const struct zab *z)
 {
-    /* Between two roles the disk may be read anew, and be another one by then. */
+    /* Between two roles the server may reload its state from disk, and the disk may have been
+     * replaced. The accepted epoch is therefore allowed to decrease at that time. */
     int64_t promised = z->is_draining ? INT64_MIN : z->accepted_epoch;
     return (struct zab_marks){ promised, z->history.delivered_zxid, z->is_serving };
 }

@@ -3,8 +3,9 @@
 #define SERVER_CORE_OUTBOX_H
 
 /*
- * Gathers the actions that a shell carries out once for many steps, so that one write for each connection and one fsync for
- * all are enough. The shell owns it, and empties the fields itself. Pure.
+ * Collects the core's actions over many steps, so that the I/O layer can execute them together,
+ * with one write per connection and one fsync for all log entries. The I/O layer owns the outbox
+ * and empties its fields. The module itself does no I/O.
  */
 #include <stdbool.h>
 
@@ -13,16 +14,21 @@
 #include "server/core/peer_action.h"
 
 struct outbox {
-    struct buf log_batch;  /* PEER_DO_LOG: struct log_entry_head and its bytes each */
-    struct list dirty;     /* PEER_DO_FLUSH: struct client.dirty, each client once */
-    bool snapshot_due;     /* PEER_DO_SNAPSHOT */
-    struct buf quota_note; /* PEER_DO_TELL_QUOTA: the first one, as text */
+    /* For each PEER_DO_LOG, a struct log_entry_head followed by the entry's bytes. */
+    struct buf log_batch;
+    struct list dirty; /* clients that got PEER_DO_FLUSH, each linked once through client.dirty */
+    bool snapshot_due; /* set by PEER_DO_SNAPSHOT */
+    /* The log message about the first exceeded soft quota (PEER_DO_TELL_QUOTA) since the I/O layer
+     * last emptied this buffer. */
+    struct buf quota_note;
 };
 
 void outbox_init(struct outbox *o);
 void outbox_fini(struct outbox *o);
 
-/* Keeps an action of those four types, and ignores any other. A peer_action_fn whose arg is the outbox. */
+/* Stores the action in the outbox if its type is PEER_DO_LOG, PEER_DO_FLUSH, PEER_DO_SNAPSHOT or
+ * PEER_DO_TELL_QUOTA, and ignores any other action. The function can be used as a peer_action_fn
+ * whose arg is the outbox. */
 void outbox_take(void *outbox, const struct peer_action *a);
 
 #endif

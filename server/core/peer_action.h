@@ -3,9 +3,11 @@
 #define SERVER_CORE_PEER_ACTION_H
 
 /*
- * All that leaves a server's core: one function of the shell gets each action, in the order in which they are decided. That is
- * in the middle of the step, because an action may be about the tree as it is at that moment: a snapshot for a learner, the
- * ephemerals of a session that ends. What need not be done at once goes into an outbox (outbox.h).
+ * Defines the actions that the server's core requests from the I/O layer. The core passes each
+ * action to a single callback, in the order in which it decides on them. The callback runs in the
+ * middle of a step, because an action may refer to the tree as it is at that moment. Examples are a
+ * snapshot for a learner, and the ephemerals of a session that is ending. The I/O layer keeps
+ * actions that can wait in an outbox (outbox.h).
  */
 #include <stdint.h>
 
@@ -18,18 +20,30 @@ struct zab;
 struct zab_action;
 
 enum peer_action_type {
-    PEER_DO_LOG, /* proposal: append it to the log, and report PEER_LOG_SYNCED; the answers wait for that (L1) */
-    /* client: send what stands in its out. In state CLIENT_CLOSING close it then, and report PEER_CLIENT_CLOSED. */
+    /* Append `proposal` to the log, and report PEER_LOG_SYNCED once it is durable. The replies to
+     * clients wait for that event (L1). */
+    PEER_DO_LOG,
+    /* Send the output buffer of `client`. If the client is in the state CLIENT_CLOSING, close its
+     * connection afterwards and report PEER_CLIENT_CLOSED. */
     PEER_DO_FLUSH,
-    PEER_DO_SNAPSHOT,   /* begin one: tree_image_begin on the tree, the sessions by peer_encode_sessions */
-    PEER_DO_TELL_QUOTA, /* excess: say in the log that a soft limit is exceeded */
-    PEER_DO_ZAB,        /* zab: what replication wants, but for the log, deliveries and syncs, which the core sees to */
-    /* Only with peer_config.is_audited: */
-    PEER_DO_AUDIT_WRITE,       /* write: it is the last txn applied, and is answered next */
-    PEER_DO_AUDIT_SESSION_END, /* session_end: it ends next, and takes its ephemerals with it */
+    /* Begin a snapshot. Use tree_image_begin for the tree, and peer_encode_sessions for the
+     * sessions. */
+    PEER_DO_SNAPSHOT,
+    PEER_DO_TELL_QUOTA, /* Log that a soft quota is exceeded, as described by `excess`. */
+    /* Execute the replication action in `zab`. The core handles some replication actions itself,
+     * such as appending to the log, delivering txns and completing syncs. */
+    PEER_DO_ZAB,
+    /* The core emits the two audit actions only if peer_config.is_audited is set. */
+    /* Audit the request in `write`. Its txn is the last that was applied, and the core replies to
+     * the request next. */
+    PEER_DO_AUDIT_WRITE,
+    /* Audit the end of the session in `session_end`. The core is about to close that session and
+     * delete its ephemerals. */
+    PEER_DO_AUDIT_SESSION_END,
 };
 
-/* Valid for the call that gets it, and so is what it points to. A client stays until PEER_CLIENT_CLOSED. */
+/* An action for the I/O layer. The struct and everything that it points to are valid only during
+ * the callback, except that a client remains valid until PEER_CLIENT_CLOSED. */
 struct peer_action {
     enum peer_action_type type;
     union {
@@ -37,12 +51,12 @@ struct peer_action {
         struct client *client;
         const struct quota_excess *excess;
         struct {
-            const struct zab *from; /* for zab_action_bytes */
+            const struct zab *from; /* the argument to pass to zab_action_bytes */
             const struct zab_action *action;
         } zab;
         struct {
             const struct client *client;
-            const struct pending *request; /* with its body */
+            const struct pending *request; /* includes the body of the request */
             const struct apply_result *result;
         } write;
         struct {
@@ -52,7 +66,7 @@ struct peer_action {
     };
 };
 
-/* Carries the action out, or keeps it for later. It must not step the core. */
+/* Executes the action, or stores it for later. The callback must not step the core. */
 typedef void peer_action_fn(void *arg, const struct peer_action *a);
 
 #endif

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Backpressure on replies (W12). A read is deferred, at the head of its client's queue, until its reply fits:
+ * Limits the memory that unsent replies use (W12). A read stays at the head of its client's queue
+ * until there is room for its reply. The first matching row applies:
  *
- *      unsent output and the reply are small             it is answered
- *      unsent output exceeds the client's limit          it waits until that output is sent
- *      the server has room, and no client waits for it   it is answered
- *      the reply alone is small                          it waits until that output is sent
- *      otherwise                                         it waits for PEER_REPLY_ROOM, first come, first served
+ *   condition                                            the read
+ *   the unsent output and the reply together are small   is answered
+ *   the unsent output exceeds the client's limit         waits until that output is sent
+ *   the server has room, and no client waits for room    is answered
+ *   the reply alone is small                             waits until the unsent output is sent
+ *   otherwise                                            waits for PEER_REPLY_ROOM, in FIFO order
  *
- * A read must not see a later write of its session, so it cannot be deferred once such a write is submitted. A write is
- * therefore submitted only if the replies to the reads before it are expected to fit.
+ * A read must not see a later write of its session, so it cannot be deferred once such a write has
+ * been submitted. The server therefore submits a write only if it expects the replies to the
+ * earlier reads to fit.
  */
 #include "server/core/peer_parts.h"
 
@@ -102,7 +105,9 @@ static void resume(struct peer *p, struct client *c)
     peer_continue_client(p, c);
 }
 
-/* The session is renewed, because the shell may have stopped reading the client's pings. */
+/* Handles progress in sending a client's output, and resumes the client if it was waiting for its
+ * output to drain. Also renews the session, because the I/O layer may have stopped reading the
+ * client's pings. */
 void peer_on_progress(struct peer *p, struct client *c)
 {
     if (c->session) {

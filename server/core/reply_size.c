@@ -4,7 +4,7 @@
 #include "common/proto/opcode.h"
 #include "server/tree/ephemerals.h"
 
-/* A reply's length and header, and a Stat. */
+/* FIXED_BYTES covers the length field and header of a reply, and one Stat. */
 enum { FIXED_BYTES = 96, LENGTH_BYTES = 4 };
 
 static int64_t size_of_children(const struct peer *p, const struct znode *n)
@@ -27,7 +27,8 @@ static int64_t size_of_znode(const struct peer *p, const struct client *c, int32
     const struct znode *n = slice_is_null(path) ? NULL : data_tree_find(p->tree, path);
     if (type == OP_GET_DATA) {
         int64_t bytes = n ? (int64_t)slice_size(znode_data(n)) : 0;
-        /* The read follows the client's pending writes, and any of them may replace the value. */
+        /* The read runs after the client's pending writes, and any of those may replace the
+         * value. */
         return bytes > c->write_bytes_max ? bytes : c->write_bytes_max;
     }
     if (!n) {
@@ -64,7 +65,8 @@ static int64_t size_of_ephemerals(const struct peer *p, const struct client *c)
             bytes += 1 + n->name_len;
         }
         if (bytes > p->config.replies.small_bytes) {
-            return p->config.replies.client_bytes_max; /* the owner keeps no count */
+            /* The number of the session's ephemerals is not stored, so assume a large reply. */
+            return p->config.replies.client_bytes_max;
         }
     }
     return bytes;

@@ -2,11 +2,13 @@
 #ifndef SERVER_CORE_REPLY_SIZE_H
 #define SERVER_CORE_REPLY_SIZE_H
 
-/* Estimates the size of a read's reply without building it, for backpressure (peer_backpressure.c). Pure. */
+/* Estimates the size of the reply to a read without building the reply. peer_backpressure.c uses
+ * the estimate to decide whether the read must wait. The module does no I/O. */
 #include "server/core/peer.h"
 
-/* Returns the bytes of the reply if the read were answered now. A list that exceeds the size of a small reply is
- * extrapolated, so the cost is bounded. ACLs are not checked. */
+/* Returns the estimated size in bytes of the reply if the read were answered now. To bound the
+ * cost, the function stops measuring a list once it exceeds the size of a small reply, and
+ * estimates the rest. ACLs are not checked. */
 int64_t reply_size_estimate(const struct peer *p, const struct client *c, int32_t type,
                             struct slice body);
 

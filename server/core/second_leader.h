@@ -1,30 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Does somebody lead beside this leader? It asks those that do not follow it whom they follow, again and again.
- * One answer proves nothing, nor do two: a leader that has stood still finds all questions when it goes on, and answers
- * them in the moment before it gives up. */
+/*
+ * Decides whether the ensemble has a second leader. This leader repeatedly probes the voters that
+ * do not follow it, to find out which server they follow.
+ *
+ * One or two replies that name another leader prove nothing. A former leader that was paused finds
+ * all the probes when it resumes, and replies to them just before it steps down.
+ */
 #ifndef SERVER_CORE_SECOND_LEADER_H
 #define SERVER_CORE_SECOND_LEADER_H
 
 #include <stdbool.h>
 
-/* Questions in a row whose answers tell of him. */
+/* The number of consecutive probes whose replies must name another leader before that leader is
+ * reported. */
 enum { SECOND_LEADER_CERTAIN = 3 };
 
-/* All zeros, except grace, when a reign begins. */
+/* The evidence of a second leader. When this server becomes the leader, all fields except grace
+ * must be zero. */
 struct second_leader {
-    int grace;    /* further questions for which an elected server may still wait for its quorum */
-    int seen;     /* in answers to so many questions in a row, before the last one */
-    bool is_seen; /* in an answer to the last one */
+    /* The number of extra probes to allow, because an elected server may still be waiting for its
+     * quorum. */
+    int grace;
+    /* The number of consecutive probes, before the latest probe, whose replies named another
+     * leader. */
+    int seen;
+    bool is_seen; /* true if a reply to the latest probe named another leader */
 };
 
-/* Takes in that the next question is being asked. */
+/* Records that the leader is sending its next probe for a second leader. */
 static inline void second_leader_ask(struct second_leader *l)
 {
     l->seen = l->is_seen ? l->seen + 1 : 0;
     l->is_seen = false;
 }
 
-/* Takes in an answer that names another leader. True if that is certain now, which is said once for each question. */
+/* Records a reply that names another leader. Returns true if the existence of a second leader is
+ * now certain, but at most once per probe. */
 static inline bool second_leader_hear(struct second_leader *l)
 {
     bool is_news = l->seen + 1 >= SECOND_LEADER_CERTAIN + l->grace && !l->is_seen;

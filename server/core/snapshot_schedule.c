@@ -48,6 +48,6 @@ bool snapshot_schedule_take_due(struct snapshot_schedule *s, struct prng *rng,
 
 int64_t snapshot_estimate_bytes(const struct data_tree *tree)
 {
-    enum { BYTES_PER_ZNODE = 80 }; /* Stat, ACL id and lengths */
+    enum { BYTES_PER_ZNODE = 80 }; /* for a znode's Stat, ACL id and length fields */
     return tree->data_size + data_tree_count(tree) * BYTES_PER_ZNODE;
 }

@@ -3,13 +3,16 @@
 #define SERVER_CORE_SNAPSHOT_SCHEDULE_H
 
 /*
- * Decides after which txns a snapshot is due by snapCount. Pure.
+ * Decides when the next snapshot is due, based on snapCount. The module does no I/O.
  *
- * A snapshot costs as much as the tree is large. So a schedule that scales skips snapshots until the log is as large as the tree
- * was at the last one, in txns against znodes, or in bytes. A write then bears a constant share of the snapshots, and neither
- * the replay nor the log outgrows the snapshot by much.
+ * The cost of a snapshot is proportional to the size of the tree. If `scales` is set, the schedule
+ * therefore delays a snapshot until the log is as large as the tree was at the last snapshot. It
+ * compares the number of txns with the number of znodes, and also the sizes in bytes, and either
+ * comparison suffices. Each write then bears a constant share of the cost of snapshots, and neither
+ * the replay nor the log grows much larger than the snapshot.
  *
- * Each limit is drawn between half its value and all of it, so that the members of an ensemble write at different times.
+ * Each limit is chosen at random between half of its value and its full value, so that the members
+ * of an ensemble write their snapshots at different times.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,17 +23,19 @@ struct prng;
 struct snapshot_schedule {
     int64_t snap_count;
     bool scales;
-    int64_t interval_txns; /* left of the current interval of snap_count */
-    /* Left until the log is as large as the tree. Both are 0 or less unless it scales. */
+    int64_t interval_txns; /* the number of txns left in the current snapCount interval */
+    /* The txns and bytes that remain until the log is as large as the tree was at the last
+     * snapshot. Both are 0 or less unless `scales` is set. */
     int64_t tree_txns;
     int64_t tree_bytes;
 };
 
 void snapshot_schedule_init(struct snapshot_schedule *s, int64_t snap_count, bool scales,
                             struct prng *rng, const struct data_tree *tree);
-/* Counts txns that have been applied or replayed, and their bytes in the log. */
+/* Counts applied or replayed txns, and their size in the log, towards the next snapshot. */
 void snapshot_schedule_add(struct snapshot_schedule *s, int64_t txns, int64_t bytes);
-/* Returns whether a snapshot of the tree is due now, and if so plans the next one. */
+/* Returns true if a snapshot of the tree is due now, and in that case schedules the next
+ * snapshot. */
 bool snapshot_schedule_take_due(struct snapshot_schedule *s, struct prng *rng,
                                 const struct data_tree *tree);
 

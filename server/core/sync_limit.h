@@ -3,21 +3,26 @@
 #define SERVER_CORE_SYNC_LIMIT_H
 
 /*
- * Says when a log's disk hangs: it has not synced for syncLimit what it was given. A member delivers nothing that is not
- * on its own disk, so its clients would see a tree that stands still (S13). The time is counted in ticks that this
- * process has lived through: one that was stopped, or whose host was, is not taken for a disk that hangs. Pure.
+ * Detects a hung disk, which is a disk that has not synced pending log writes for syncLimit ticks.
+ * A member delivers only txns that are on its own disk (S13), so with a hung disk its clients would
+ * see a frozen tree.
+ *
+ * The module counts only the ticks during which this process was running, so a stopped process or a
+ * suspended host is not mistaken for a hung disk. The module does no I/O.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 struct sync_limit {
-    int32_t ticks; /* syncLimit */
+    int32_t ticks; /* the value of syncLimit */
     int32_t ticks_left;
 };
 
-/* Starts the count anew: the log has something to sync, the first for a while, or more than what it has just synced. */
+/* Restarts the countdown after which the disk counts as hung. Call it when an idle log gets data to
+ * sync, and when a sync completes while more data are waiting. */
 void sync_limit_begin(struct sync_limit *l);
-/* Counts a tick in which nothing was synced. True: the disk hangs. */
+/* Records a tick in which no log write reached the disk. Returns true after syncLimit such ticks,
+ * when the disk counts as hung. */
 bool sync_limit_tick(struct sync_limit *l);
 
 #endif

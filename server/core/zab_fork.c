@@ -17,24 +17,29 @@ static const char report_key[] = "\n#writes=1,";
 static const char tree_key[] = "\n#tree=1,";
 static const char listed_key[] = "\n#listed=1,";
 
-/* The values are sent. */
+/* These values are sent to other servers, so they must not change. */
 enum report_kind { REPORT_NONE, REPORT_QUERY, REPORT_REPLY };
 
 struct report {
     enum report_kind kind;
     bool has_writes;
-    int64_t epoch;         /* the sender adopts only a list of a later epoch */
-    int64_t complete_zxid; /* see fork_find_complete */
+    /* The sender adopts a member list only if the list is from a later epoch than this. */
+    int64_t epoch;
+    /* The sender has every committed txn up to this zxid (see fork_find_complete). */
+    int64_t complete_zxid;
 };
 
-/* The sender of a notification, or a leader. */
+/* A server whose history may have diverged from this server's. It is either the sender of an
+ * election notification or the elected leader. */
 struct rival {
     int64_t sid;
-    struct slice text; /* has its comment lines */
+    struct slice text; /* the text of the server's message, including the comment lines */
     struct fork fork;
     struct report report;
-    struct quorum_config *list; /* its active members; borrowed */
-    struct fork_point point;    /* after which the two histories can differ */
+    /* Borrowed. The active member list in the other server's notification, or this server's own
+     * list if there is no notification. */
+    struct quorum_config *list;
+    struct fork_point point; /* the point after which the two histories can differ */
 };
 
 /* ---- this server ----------------------------------------------------------------------------- */
@@ -60,7 +65,9 @@ static int64_t own_epoch(const struct zab *z)
     return listed > z->current_epoch ? listed : z->current_epoch;
 }
 
-/* Whether this server has missed the list of that epoch. Its own epoch does not tell, because its side may hold elections too. */
+/* Returns true if this server has missed the member list that was activated in the given epoch. The
+ * server's own epoch does not show this, because both sides of diverged histories may hold
+ * elections. */
 static bool is_before(const struct zab *z, int64_t epoch)
 {
     const struct ensemble *e = &z->ensemble;
@@ -73,7 +80,8 @@ static bool is_before(const struct zab *z, int64_t epoch)
     return zxid_epoch(e->last_seen->version) < epoch;
 }
 
-/* A looking server can be silent for ELECTION_RESEND_MAX_MS. */
+/* Returns how long a silent server still counts as being in contact. The timeout includes
+ * ELECTION_RESEND_MAX_MS, because a server in an election can be silent for that long. */
 static int64_t contact_timeout_ms(const struct zab *z)
 {
     return ELECTION_RESEND_MAX_MS + zab_ticks_ms(z, z->config.sync_limit_ticks);
@@ -84,10 +92,11 @@ static void save_record(struct zab *z)
     zab_add(z, ZAB_DO_SAVE_SEEN_CONFIG);
 }
 
-/* ---- comparing ------------------------------------------------------------------------------- */
+/* ---- comparing two histories ----------------------------------------------------------------- */
 
-/* Whether the rival's fork separates it from this server. A server without a recorded list was no member of the old side, and
- * may have been seeded from the new one. */
+/* Returns true if the divergence that the other server r announces separates its history from this
+ * server's. A server without a recorded member list was not a member of the ensemble that r left,
+ * and its data may have been copied from r's side. */
 static bool has_left_us(const struct zab *z, const struct rival *r)
 {
     const struct quorum_config *active = z->ensemble.active;
@@ -106,7 +115,8 @@ static bool has_left_us(const struct zab *z, const struct rival *r)
     }
 }
 
-/* Whether this server's fork separates it from a rival that could replace its history. */
+/* Returns true if this server has left its quorum, and the other server r has a member list under
+ * which r could replace this server's diverged history. */
 static bool have_we_left(const struct zab *z, const struct rival *r)
 {
     if (was_standalone(z)) {
@@ -115,7 +125,8 @@ static bool have_we_left(const struct zab *z, const struct rival *r)
     return z->ensemble.fork.stage == FORK_LONE && r->list->version > z->ensemble.last_seen->version;
 }
 
-/* Sets r->point. Returns false if no fork lies between the two. */
+/* Sets r->point to the point where the histories of this server and the server r diverged. Returns
+ * false if the histories have not diverged. */
 static bool find_point(const struct zab *z, struct rival *r)
 {
     const struct fork *own = &z->ensemble.fork;
@@ -156,7 +167,8 @@ static bool may_have_acked(const void *arg, int64_t sid)
     return zxid == 0 || zxid > f->zxid;
 }
 
-/* F16: so many members lacked this server's txns after the point that the others were no quorum. */
+/* Returns true if this server's txns after the point of divergence cannot have been committed: so
+ * many members are known to have lacked them that the remaining members are not a quorum (F16). */
 static bool is_tail_uncommitted(const struct zab *z, const struct rival *r)
 {
     const struct ensemble *e = &z->ensemble;
@@ -172,7 +184,9 @@ static bool has_same_tree(const struct zab *z, const struct rival *r)
            digest == fork_digest_tree(z->tree) && z->tree->last_zxid >= z->history.logged_zxid;
 }
 
-/* Whether this server is responsible for its txns after the point. A learner of a lone voter leaves that to the voter. */
+/* Returns true if this server must protect the txns that it has logged since the histories
+ * diverged. A learner of a lone voter (a server that left its quorum) leaves that task to the
+ * voter, if the other server r is on that voter's side. */
 static bool answers_for_history(const struct zab *z, const struct rival *r)
 {
     const struct ensemble *e = &z->ensemble;
@@ -188,7 +202,10 @@ static bool answers_for_history(const struct zab *z, const struct rival *r)
     return e->active->version > 0 || was_standalone(z) || r->fork.stage == FORK_LONE;
 }
 
-/* A search can cost O(tree), and each vote asks again. A standalone member's locks must not make a serving quorum give up its own. */
+/* Returns true if this server has a client's write after the point where the histories diverged. A
+ * negative result is cached, because a search can walk the whole tree and every vote repeats it. A
+ * member that has run standalone ignores its clients' locks, so that they cannot make a serving
+ * quorum give up the locks of its own clients. */
 static bool search_for_writes(struct zab *z, struct fork_point point)
 {
     enum fork_locks locks = was_standalone(z) ? FORK_LOCKS_IGNORED : FORK_LOCKS_COUNT;
@@ -239,7 +256,8 @@ void zab_fork_print_vote(const struct zab *z, struct buf *out)
     if (announces_fork(z)) {
         fork_print(&z->ensemble.fork, out);
     }
-    /* The tree of any other server may be about to be replaced. */
+    /* Only a server that has left its quorum announces the digest of its tree, because the tree of
+     * any other server may be about to be replaced. */
     if (is_lone(z) || was_standalone(z)) {
         print_tree(z, out);
     }
@@ -262,7 +280,9 @@ static struct report parse_report(struct slice text)
     return (struct report){ (enum report_kind)fields[0], fields[1] != 0, fields[2], fields[3] };
 }
 
-/* A server that sees no fork answers a query with a plain vote, which must not cause the next query at once. */
+/* Limits the rate of queries to the server sid, and returns true if a query may be sent now. A
+ * server that sees no divergence of histories replies to a query with a plain vote, and that vote
+ * must not trigger the next query at once. */
 static bool may_query(struct zab *z, int64_t sid)
 {
     int64_t *next_ms = &z->fork.next_query_ms[(uint64_t)sid % QUORUM_SERVERS_MAX];
@@ -348,7 +368,8 @@ void zab_fork_ask_again(struct zab *z)
     }
 }
 
-/* A second leader would only add to the writes that an operator must merge. */
+/* Suspends this server's election while the other server r leads alone with client writes in a
+ * diverged history. A second leader would only add to the writes that an operator must merge. */
 static void suspend_election(struct zab *z, const struct rival *r, const struct notification *n)
 {
     if (z->role == STATE_LOOKING && !is_lone(z) && n->state == STATE_LEADING &&
@@ -360,7 +381,9 @@ static void suspend_election(struct zab *z, const struct rival *r, const struct 
 
 /* ---- yielding and overtaking ----------------------------------------------------------------- */
 
-/* A DIFF cannot continue a history that goes beyond the point: the other side may have other txns before or under its zxids. */
+/* Gives up this server's txns after the point where the histories diverged, by marking the server
+ * as needing a snapshot. A DIFF cannot continue such a history, because the other side may have
+ * different txns with the same or lower zxids. */
 static void give_up_tail(struct zab *z, const struct rival *r)
 {
     if (z->history.logged_zxid >= 0 && zab_position(z) > r->point.zxid) {
@@ -383,8 +406,10 @@ static void join_side(struct zab *z, const struct rival *r)
     }
 }
 
-/* The lone voter waits for a report, which tells whether the other side has all that came before the point. Any other
- * server gives up its role only for a side that wants it as a member. */
+/* Returns true if this server may now give up its diverged history for that of the server r. A lone
+ * voter (a server that left its quorum) first waits for a report, which shows whether r has every
+ * txn before the point of divergence. Any other server gives up a role as leader or learner only if
+ * r's side wants it as a member. */
 static bool may_yield_now(const struct zab *z, const struct rival *r, const struct notification *n)
 {
     if (is_lone(z)) {
@@ -406,7 +431,10 @@ static enum fork_outcome yield(struct zab *z, const struct rival *r, const struc
     return FORK_ELECT_AGAIN;
 }
 
-/* Of two sides without writes, the lone one prevails, unless the other has removed it. Of two lone ones, the larger sid does. */
+/* Returns true if this leader must give its member list a later version, so that the server r,
+ * whose history has diverged, can adopt the list (F15). If neither side has client writes, a lone
+ * voter (a server that left its quorum) prevails, unless the other side has removed it from the
+ * members. Between two lone voters, the higher sid prevails. */
 static bool must_overtake(const struct zab *z, const struct rival *r, bool is_written)
 {
     bool is_rival_lone = is_lone_voter(&r->fork, r->sid);
@@ -436,7 +464,8 @@ static bool can_adopt(const struct zab *z, const struct rival *r, const struct n
            !is_lone_voter(&r->fork, z->ensemble.self_sid);
 }
 
-/* The two sides have lists of their own. */
+/* Handles a notification from a server with a diverged history, when each side has its own member
+ * list. */
 static enum fork_outcome meet_other_list(struct zab *z, const struct rival *r,
                                          const struct notification *n, bool is_written)
 {
@@ -463,7 +492,8 @@ static bool is_vote_ahead(const struct zab *z, const struct notification *n)
             (n->peer_epoch == z->current_epoch && n->zxid >= z->history.logged_zxid));
 }
 
-/* F17: this server has run standalone, and is a candidate under the old list. */
+/* Handles a notification from a former fellow member, when this server has run standalone and is
+ * now a candidate under the old member list (F17). */
 static enum fork_outcome meet_former_members(struct zab *z, const struct rival *r,
                                              const struct notification *n, bool is_written)
 {
@@ -492,7 +522,8 @@ static enum fork_outcome meet_former_members(struct zab *z, const struct rival *
     return FORK_VOTE_IGNORED;
 }
 
-/* F17: the rival has run standalone. */
+/* Handles a notification from a member that has run standalone and is now a candidate again
+ * (F17). */
 static enum fork_outcome meet_candidate(struct zab *z, const struct rival *r, bool is_written)
 {
     if (is_written || r->report.kind == REPORT_QUERY) {
@@ -545,9 +576,12 @@ enum fork_outcome zab_fork_on_vote(struct zab *z, int64_t from, const struct not
     return outcome;
 }
 
-/* ---- leaders --------------------------------------------------------------------------------- */
+/* ---- checking and becoming a leader ---------------------------------------------------------- */
 
-/* A peer repeats its last vote on a new connection. A vote of the first election has no list version, and so shows no fork. */
+/* Returns true if this server has run standalone, and the leader has a versioned member list and
+ * does not share this server's record of the divergence. Votes do not always reveal this: a peer
+ * repeats its last vote on a new connection, and a vote from the first election has no list
+ * version. */
 static bool is_former_member(const struct zab *z, const struct rival *leader)
 {
     int64_t version;
@@ -555,7 +589,8 @@ static bool is_former_member(const struct zab *z, const struct rival *leader)
            comment_line_parse(leader->text, listed_key, &version, 1) && version > 0;
 }
 
-/* Other voters can elect a server whose own votes were ignored, so a learner checks again. */
+/* A learner checks its leader for a diverged history even though it has checked the votes, because
+ * the other voters can elect a server whose votes this server ignored. */
 bool zab_fork_admit_leader(struct zab *z, struct slice leaderinfo)
 {
     struct ensemble *e = &z->ensemble;

@@ -26,7 +26,9 @@ bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id)
     const struct lineage own = lineage_of(z->tree, &z->history);
     *origin_id = identity_of_origin(own.origin);
     if (handover_is_holding(z)) {
-        return false; /* it has served beside this leader */
+        /* Leadership is being transferred, so this server has already served together with the new
+         * leader. */
+        return false;
     }
     return z->tree->database_id == 0 && z->history.logged_zxid > 0 &&
            (own.root_changes == 0 || *origin_id != 0);
@@ -37,7 +39,8 @@ bool zab_is_unused(const struct zab *z)
     return own_identity(z).content == IDENTITY_UNUSED;
 }
 
-/* The server takes no part in anything until RELOADED. */
+/* Requests that this server's history be discarded. The server takes no part in elections or
+ * replication until ZAB_ON_RELOADED arrives. */
 static void discard(struct zab *z, const char *reason)
 {
     zab_disable(z, reason);
@@ -46,7 +49,8 @@ static void discard(struct zab *z, const char *reason)
     zab_add(z, ZAB_DO_DISCARD);
 }
 
-/* The recorded members belong to the discarded history. */
+/* Discards this server's history in favour of an unrelated database. The recorded members belong to
+ * the discarded history, so the server returns to the members in its zoo.cfg. */
 static void yield(struct zab *z)
 {
     struct ensemble *e = &z->ensemble;
@@ -103,21 +107,27 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
         yield(z);
         return false;
     }
-    /* The sender will not follow this server, and wins the next election. */
+    /* Step down, because the sender has data that this leader lacks. The sender will not follow
+     * this server, and will win the next election. */
     if (verdict == IDENTITY_BEHIND && is_voter && z->role == STATE_LEADING && !MUTANT(I5)) {
         zab_look(z, "another member has data, and this one has never had a znode");
         return false;
     }
-    /* Nobody yields to a server without a vote. */
+    /* Report the unrelated database if the conflict cannot resolve itself: either both servers have
+     * data, or only this server has data but it is not a voter, so the leader will not yield to
+     * it. */
     if (verdict == IDENTITY_CONFLICT ||
         (verdict == IDENTITY_PREVAIL && n->state == STATE_LEADING && !ensemble_is_self_voter(e))) {
         tell_unrelated(z, sid);
     }
-    /* A settled server only answers, which tells the sender of the conflict. */
+    /* A leader or learner may handle an unrelated server's notification, because it only sends a
+     * reply. That reply informs the sender of the conflict. */
     return is_compatible(verdict) || z->role != STATE_LOOKING;
 }
 
-/* I7: a server that abstains announces no identity, but its files may be the only copy of a database. */
+/* Returns true if following this leader would destroy the data in the files of a server that
+ * abstains from voting. Such a server announces no database id, but its files may be the only copy
+ * of a database (I7). */
 static bool would_lose_doubtful_data(const struct zab *z, const struct identity *leader,
                                      const struct lineage *lineage)
 {
@@ -171,8 +181,9 @@ bool zab_is_leader_akin(const struct zab *z)
     return own == 0 || identity_is_full(own) == identity_is_full(leaders);
 }
 
-/* Every standalone server counts its zxids from 1 in epoch 0, so they say nothing about another server's history. The
- * others may be Apache's, which announce no identity: this cannot wait for their votes. */
+/* Every standalone server counts its zxids from 1 in epoch 0, so those zxids cannot be compared
+ * with another server's history. The decision to discard cannot wait for the votes of the other
+ * members, because they may be Apache's servers, which announce no database id. */
 bool zab_discard_standalone_history(struct zab *z)
 {
     const struct identity own = own_identity(z);
@@ -184,7 +195,8 @@ bool zab_discard_standalone_history(struct zab *z)
     return true;
 }
 
-/* Those with a database, and those without one that begin one before this server does. */
+/* Returns true if the voter sid has a database, or would create an empty database before this
+ * server does because its id is lower. */
 static bool votes_before_self(const void *arg, int64_t sid)
 {
     const struct zab *z = arg;
@@ -192,8 +204,9 @@ static bool votes_before_self(const void *arg, int64_t sid)
            (sid > z->ensemble.self_sid && election_heard_epoch(&z->election, sid) >= 0);
 }
 
-/* Every voter has been heard, so the best history that exists takes part. No more servers begin a database than a
- * quorum needs, so they cannot elect one of their own. */
+/* The server creates an empty database only after it has received a vote from every other voter, so
+ * the best existing history takes part in the election. Only as many servers create a database as a
+ * quorum needs, so they cannot elect a leader among themselves. */
 void zab_complete_first_quorum(struct zab *z)
 {
     const struct ensemble *e = &z->ensemble;

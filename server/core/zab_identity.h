@@ -2,36 +2,48 @@
 #ifndef SERVER_CORE_ZAB_IDENTITY_H
 #define SERVER_CORE_ZAB_IDENTITY_H
 
-/* What elections and discovery do about unrelated histories (ZAB-23, identity.h). For zab.c and the roles. Pure. */
+/* Keeps servers with unrelated databases apart during elections and when a learner joins a leader
+ * (ZAB-23, identity.h). zab.c and the leader and learner code use this module, which does no
+ * I/O. */
 #include "server/core/identity.h"
 #include "server/core/zab.h"
 
-/* Appends this server's identity line to a message. */
+/* Appends the comment line that identifies this server's database to a message. */
 void zab_print_identity(const struct zab *z, struct buf *out);
-/* Appends its lineage line, for LEADERINFO. */
+/* Appends the comment line that describes the origin of this server's database, for LEADERINFO. */
 void zab_print_lineage(const struct zab *z, struct buf *out);
-/* Whether this server has a history without an id that may have begun on an emptied disk (I6). *origin_id is the id
- * that it would get; 0 if it never had a znode. */
+/* Returns true if this server has a history without a database id, which may have begun on an
+ * emptied disk (I6). Sets *origin_id to the id that the history would get, or to 0 if the history
+ * has never had a znode. */
 bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id);
 
-/* Whether this server's history has never had a user's znode, as after the loss of its disk. */
+/* Returns true if this server's history has never had a user znode, as is the case after the server
+ * has lost its disk. */
 bool zab_is_unused(const struct zab *z);
 
-/* Whether the sender of a notification may have the same database. */
+/* Returns true if the sender of the notification may have the same database as this server. */
 bool zab_is_sender_related(const struct zab *z, const struct notification *n);
-/* Whether the sender has none of this server's committed data, and so must not lead it. */
+/* Returns true if the sender of the notification has none of this server's committed data, and
+ * therefore must not become this server's leader. */
 bool zab_is_sender_behind(const struct zab *z, const struct notification *n);
-/* Checks the sender of a notification. False: the election must not see it. */
+/* Compares the database of a notification's sender with this server's database. Returns false if
+ * the caller must not pass the notification to the election. */
 bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
-/* Checks the payload of LEADERINFO, and notes the leader's id. False: the role has ended. */
+/* Compares the database that LEADERINFO announces with this server's database, and stores the
+ * leader's database id. Returns false if this server has rejected the leader and given up its role
+ * as a learner. */
 bool zab_admit_leader(struct zab *z, struct slice leaderinfo);
 
-/* Whether the admitted leader's zxids can be compared with those of the own log. Not if only one of them has a full id. */
+/* Returns true if the zxids of the accepted leader can be compared with the zxids in this server's
+ * log. They cannot if this server has a database id and only one of the two servers has a full
+ * id. */
 bool zab_is_leader_akin(const struct zab *z);
 
-/* Discards a standalone server's history that has no users' znodes, before its first election. True if it does. */
+/* Discards this server's history if it comes from running standalone and has no user znodes. Call
+ * it before the first election. Returns true if the history is being discarded. */
 bool zab_discard_standalone_history(struct zab *z);
-/* Lets a server without a database begin an empty one, if a new ensemble cannot elect otherwise (I4). */
+/* Lets a server without a database create an empty database, if a new ensemble could not otherwise
+ * elect a leader (I4). */
 void zab_complete_first_quorum(struct zab *z);
 
 #endif
