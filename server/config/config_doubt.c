@@ -11,7 +11,8 @@
 #include "server/config/config_keys.h"
 #include "server/core/quorum_config.h"
 
-/* HOST:PORT or [IPV6]:PORT; an IPv6 address alone has more colons. */
+/* Returns true if value has the form HOST:PORT or [IPV6]:PORT. A bare IPv6 address does not match,
+ * because it has more than one colon. */
 static bool has_port(const char *value)
 {
     const char *bracket = value[0] == '[' ? strchr(value, ']') : NULL;
@@ -19,7 +20,8 @@ static bool has_port(const char *value)
     return colon && colon[1] && strspn(colon + 1, "0123456789") == strlen(colon + 1);
 }
 
-/* Words of four small letters with commas between them, or the one that stands for all. */
+/* Returns true if value is a comma-separated list in which each item is a word of four lowercase
+ * letters or the wildcard "*". */
 static bool is_list_of_words(const char *value)
 {
     for (const char *at = value; *at; at += strspn(at, ", \t")) {
@@ -33,10 +35,10 @@ static bool is_list_of_words(const char *value)
     return true;
 }
 
-/* MD5 in base64. */
+/* The length of an MD5 hash in base64. */
 enum { HASH_LEN_MIN = 24 };
 
-/* USER:HASH of the scheme digest, with commas between them. */
+/* Returns true if value is a comma-separated list of USER:HASH ids, as in the ACL scheme digest. */
 static bool is_list_of_digests(const char *value)
 {
     for (const char *at = value; *at; at += strspn(at, ", ")) {
@@ -71,7 +73,8 @@ const char *config_doubt(const struct config_key *key, const char *name, const c
     if (warning) {
         return warning;
     }
-    /* Without these ports a server serves all the same. */
+    /* A port in one of these addresses is only a warning, because the server can run without its
+     * HTTP ports. */
     if ((strcmp(key->name, "admin.serverAddress") == 0 ||
          strcmp(key->name, "metricsProvider.httpHost") == 0) &&
         has_port(value)) {

@@ -3,20 +3,22 @@
 #define SERVER_CONFIG_CONFIG_DOUBT_H
 
 /*
- * What people write into zoo.cfg that is valid and not what they mean: quotes, a comment behind a value, a port in an
- * address. Pure.
+ * Detects settings in zoo.cfg that are syntactically valid but probably not what the operator
+ * meant, such as quotes around a value, a comment after a value, or a port in an address. The
+ * module does no I/O.
  */
 struct config_key;
 struct quorum_config;
 
-/* Says in a constant string what is odd about the value of a key, or about the key's own name; NULL: nothing. key: NULL for
- * one that is not in the table, such as server.N. */
+/* Returns a static warning if the name or the value of a setting looks like a mistake, and NULL
+ * otherwise. key is NULL for a setting that is not in the table of keys, such as server.N. */
 const char *config_doubt(const struct config_key *key, const char *name, const char *value);
 
-/* The same for what cannot work. */
+/* Returns a static error message if the value cannot work for this key, and NULL otherwise. */
 const char *config_mistake(const struct config_key *key, const char *value);
 
-/* Names two members with one address: mostly a line that was copied and not changed. NULL: there are none. Free it. */
+/* Returns a warning that names two members with the same address, or NULL if there are none. The
+ * usual cause is a server.N line that was copied and not edited. The caller frees the string. */
 char *config_doubt_members(const struct quorum_config *members);
 
 #endif

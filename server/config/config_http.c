@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-/* Of the metrics port, for which Apache has no such key. */
+/* The TLS handshake timeout of the metrics port. Apache's server has no setting for it. */
 enum { HANDSHAKE_TIMEOUT_MS = 5000 };
 
 /* ---- the admin port -------------------------------------------------------------------------- */
@@ -52,7 +52,8 @@ bool config_has_metrics_tls(const struct config *cfg)
     return config_has_metrics_port(cfg) && cfg->metrics_https_port >= 0;
 }
 
-/* Without a trust store nobody's certificate could be confirmed, so that nobody is asked for one. */
+/* Without a trust store the server cannot verify client certificates, so it does not request an
+ * optional certificate. */
 struct tls_options config_metrics_tls(const struct config *cfg)
 {
     struct tls_options o = cfg->metrics_tls;

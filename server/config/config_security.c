@@ -14,7 +14,7 @@ static bool matches(const char *pattern, const char *text)
     return fnmatch(pattern, text, 0) == 0;
 }
 
-/* Keys that turn on or restrict authentication, encryption or auditing. */
+/* Returns true if the key enables or restricts authentication, encryption or auditing. */
 static bool is_protective(const char *name)
 {
     static const char *const patterns[] = {
@@ -48,8 +48,9 @@ bool config_security_is_at_stake(const char *name, const char *value)
     return is_protective(name) && strcasecmp(value, usual ? usual : "") != 0;
 }
 
-/* Apache's server reads `true # comment` and `yes` as false. That is safe only where false is the stricter choice, which is
- * the case for the protective switches that are on by default. */
+/* Returns true if a security switch that is off by default has a value that is not clearly true or
+ * false. Apache's server reads values such as `true # comment` and `yes` as false. That is safe
+ * only for the security switches that are on by default, where false is the stricter choice. */
 static bool is_unclear_switch(const char *name, const char *value)
 {
     const struct config_key *key = config_key_find(name);
@@ -61,8 +62,9 @@ static bool is_unclear_switch(const char *name, const char *value)
 const char *config_security_refusal(const char *name, const char *value)
 {
     static const struct {
-        const char *name;     /* a pattern */
-        const char *harmless; /* a pattern of values that ask for what the server does anyway */
+        const char *name; /* an fnmatch pattern for the key */
+        /* An fnmatch pattern for values that request what the server does anyway. */
+        const char *harmless;
         const char *refusal;
     } unsupported[] = {
         { "ssl.quorum.server.trustStore.*", "",

@@ -3,15 +3,18 @@
 #define SERVER_CONFIG_CONFIG_SECURITY_H
 
 /*
- * Lines of zoo.cfg that are errors, not warnings, because ignoring them would leave the server less protected than the file
- * says. Names are without the prefix `zookeeper.`. Pure.
+ * Identifies the lines of zoo.cfg that must cause an error instead of a warning, because ignoring
+ * them would leave the server less protected than the file says. Callers pass key names without the
+ * prefix `zookeeper.`. The module does no I/O.
  */
 #include <stdbool.h>
 
-/* Why the server cannot obey this line, as a constant string; NULL if it can, or if ignoring it is safe. */
+/* Returns a static string that explains why the server cannot honour this setting. Returns NULL if
+ * the server can honour the setting, or can safely ignore it. */
 const char *config_security_refusal(const char *name, const char *value);
 
-/* Whether ignoring a misspelling of this key, with this value, would drop a protection. */
+/* Returns true if the server would be less protected if it ignored this setting because the key was
+ * misspelled. name is the correct spelling of the key. */
 bool config_security_is_at_stake(const char *name, const char *value);
 
 #endif

@@ -4,11 +4,12 @@
 
 #include <stdbool.h>
 
-/* Returns the key of zoo.cfg that somebody may have meant who has written this name, without prefix; NULL: none that has an
- * effect is like it. Constant data. Pure. */
+/* Returns the zoo.cfg key that the operator probably meant by the misspelled name, which is given
+ * without the prefix `zookeeper.`. Returns NULL if no similar key has an effect. The result is a
+ * static string. */
 const char *key_guess(const char *name);
 
-/* Whether the one may be the other, misspelt. Pure. */
+/* Returns true if name could be a misspelling of other. */
 bool key_is_like(const char *name, const char *other);
 
 #endif

@@ -6,13 +6,13 @@
 
 #include "common/log.h"
 
-/* A key that is set to nothing names nothing. */
+/* Returns name, or the empty string if name is NULL because its key was set to an empty value. */
 static const char *or_nothing(const char *name)
 {
     return name ? name : "";
 }
 
-/* Whether clients must log in by SASL. */
+/* Returns true if clients must log in with SASL. */
 static bool is_required(const struct config *cfg)
 {
     const char *at = cfg->auth_is_enforced ? or_nothing(cfg->enforced_schemes) : "";
@@ -47,7 +47,8 @@ static int open_clients(const struct config *cfg, struct sasl_identity *out)
     return status < 0 ? status : 0;
 }
 
-/* A section that must be there, or the server would wait for others in vain. */
+/* Loads a JAAS section for authentication between members. A missing section is an error, because
+ * the server would otherwise wait in vain for the other members. */
 static int open_member(const struct config *cfg, const char *section, const char *peer_principal,
                        struct sasl_identity *out)
 {

@@ -25,7 +25,8 @@ static const char *next_digit(const char *text)
     return text + strcspn(text, "0123456789");
 }
 
-/* zk1 and zk2 are two servers, not one that is misspelt. */
+/* Returns true if both names contain the same digits. Names such as zk1 and zk2 belong to two
+ * different servers, and are not misspellings of each other. */
 static bool have_equal_numbers(const char *a, const char *b)
 {
     for (a = next_digit(a), b = next_digit(b); *a && *a == *b;
@@ -55,8 +56,9 @@ static char *find_like(const char *parent, const char *name)
     return found;
 }
 
-/* Java takes each byte of zoo.cfg for a letter, of Latin-1, and names files in UTF-8 or, where the locale is POSIX,
- * with question marks. */
+/* Returns the path that Apache's server would have used for data_dir, if that directory contains
+ * data, and NULL otherwise. Java reads each byte of zoo.cfg as a Latin-1 character. It encodes file
+ * names in UTF-8, or in the POSIX locale replaces non-ASCII characters with question marks. */
 static char *find_as_java(const char *data_dir)
 {
     struct buf names[2] = { BUF_EMPTY, BUF_EMPTY };

@@ -11,13 +11,14 @@
 
 #include "server/config/config.h"
 
-/* Returns the value of the key in zoo.cfg. If zoo.cfg lacks the key, returns whether the file
- * exists. */
+/* Returns the value of strictMembership in zoo.cfg. If zoo.cfg lacks that key, returns whether the
+ * file dataDir/strictMembership exists. */
 bool strict_membership_is_on(const struct config *cfg);
-/* Returns whether strict_membership_save would have to create or remove the file. */
+/* Returns whether strict_membership_save would have to create or remove the file
+ * dataDir/strictMembership. */
 bool strict_membership_is_unsaved(const struct config *cfg);
-/* Durably creates or removes the file, as zoo.cfg demands. The caller must hold the lock of the
- * data directory. Returns 0, or -errno after an ERROR line. */
+/* Durably creates or removes the file dataDir/strictMembership, to match zoo.cfg. The caller must
+ * hold the lock on the data directory. Returns 0, or -errno after logging an error. */
 int strict_membership_save(const struct config *cfg);
 
 #endif
