@@ -3,21 +3,24 @@
 #define SERVER_RUNTIME_CLIENT_LIMITS_H
 
 /*
- * Backpressure: stops reading from clients while the server, or one client, has too much outstanding, and tells
- * the core how much room there is for replies. Also logs, with a rate
- * limit, the sessions, watches and quotas for which the core hit a limit. Loop thread.
+ * Applies backpressure to clients. The module stops reading from clients while the server, or a
+ * single client, has too many outstanding requests, and reports to the core how much room there is
+ * for replies. It also writes rate-limited log messages when the core hits a limit on sessions,
+ * watches or quotas. Call these functions on the event loop's thread.
  */
 #include "server/runtime/admin/admin.h"
 #include "server/runtime/storage/storage.h"
 
-/* The owner sets the pointers, initializes paused, and zeroes the rest. */
+/* The state of client backpressure. Before use, its owner must set the pointers, initialize the
+ * list `paused`, and zero the other fields. */
 struct client_limits {
     struct runtime *rt;
-    const struct storage *storage; /* for the log's backlog */
-    const struct admin *admin;     /* for the audit log's */
-    struct list paused;            /* struct client.paused */
+    const struct storage *storage; /* used to check the backlog of the transaction log */
+    const struct admin *admin;     /* used to check the backlog of the audit log */
+    struct list paused;            /* clients whose input is paused, linked through client.paused */
     bool is_draining;
-    /* The core's counters as last seen, and the rate limits. */
+    /* The last seen values of the core's counters, and the rate limits of the log messages about
+     * them. */
     struct limit_reports {
         int64_t sessions_refused;
         int64_t watches_refused;
@@ -34,22 +37,28 @@ struct client_limits {
 
 extern const struct reply_limits client_limits_replies;
 
-/* Once per iteration: renews the core's room for large replies, which answers deferred reads. */
+/* Reports to the core how many bytes of large replies it may produce, upon which the core answers
+ * deferred reads. Call it once per loop iteration. */
 void client_limits_grant_room(struct client_limits *s);
-/* Whether deferred reads wait only for the next iteration. */
+/* Returns true if reads are deferred although there is room for replies, so that the next loop
+ * iteration can answer them. */
 bool client_limits_has_replies_due(const struct client_limits *s);
-/* The core has handled a frame from conn. */
+/* Stops reading from conn if that client or the server has too much outstanding, and logs any
+ * limits that were hit. Call it after the core has handled a frame from conn. */
 void client_limits_on_request(struct client_limits *s, struct client_conn *conn);
-/* Replies to c were sent. */
+/* Resumes reading from the client c if its backlog has shrunk enough. Call it after sending replies
+ * to c. */
 void client_limits_on_reply(const struct client *c);
-/* Once per iteration: resumes paused clients if the server is no longer busy. */
+/* Resumes reading from the paused clients if the server is no longer busy. Call it once per loop
+ * iteration. */
 void client_limits_turn(struct client_limits *s);
-/* Once per iteration: logs an exceeded soft quota. */
+/* Logs a warning if the core has reported an exceeded soft quota. Call it once per loop
+ * iteration. */
 void client_limits_log_quota(struct client_limits *s);
 /* Logs the refusal of a request that exceeds jute.maxbuffer. */
 void client_limits_log_oversized(struct client_limits *s, const struct client_conn *conn,
                                  int32_t request_bytes);
-/* For shutdown: stops reading from all clients, permanently. */
+/* Permanently stops reading from all clients, because the server is shutting down. */
 void client_limits_drain(struct client_limits *s);
 
 #endif

@@ -9,20 +9,22 @@
 #include "common/xalloc.h"
 #include "server/net/ticket_renewer.h"
 
-/* The largest that libkrb5 makes; DIGEST-MD5 needs some hundred bytes. */
+/* The size of the largest token that libkrb5 produces. DIGEST-MD5 needs only a few hundred
+ * bytes. */
 enum { TOKEN_BYTES_MAX = 65536 };
 
-/* Of a connection that has sent a token; then as long as the connection. */
+/* The state of a client's SASL login. It is created when the client sends its first token, and is
+ * kept until the connection closes. */
 struct client_login {
     struct sasl_service *service;
     struct client *client;
-    struct list by_age;     /* in unfinished, until it is over */
-    struct sasl_talk *talk; /* NULL: it is over */
-    int32_t xid;            /* of the token that waits for its answer */
+    struct list by_age;     /* the link in sasl_service.unfinished, until the login ends */
+    struct sasl_talk *talk; /* the SASL exchange, or NULL once the login has ended */
+    int32_t xid;            /* the xid of the request that is waiting for its reply */
     int64_t deadline_ms;
 };
 
-/* ---- the time that one may take: who begins and does not go on must not cost memory for ever ---- */
+/* ---- the login timeout, which frees the memory of abandoned logins --------------------------- */
 
 static void set_timer(struct sasl_service *all)
 {
@@ -56,7 +58,7 @@ static void on_timer(void *arg)
                      s->rt->cfg->sessionless_timeout_ms);
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- replies to clients ---------------------------------------------------------------------- */
 
 static void answer(struct sasl_service *s, struct client *c, int32_t xid, enum zk_err err,
                    struct slice token, struct vec ids)
@@ -77,7 +79,8 @@ static bool is_required(const struct sasl_service *s)
     return false;
 }
 
-/* Java's client reports a failed authentication only if there is room for a token in the answer, and it is null. */
+/* Logs a failed login and replies to the client. The reply has a null token, because the Java
+ * client reports a failed authentication only if the token field is present and null. */
 static void refuse(struct sasl_service *s, struct client *c, int32_t xid, const char *reason)
 {
     s->rt->stats.auth_failed++;
@@ -116,7 +119,7 @@ static void accept_login(struct client_login *l, const char *name, struct slice 
     buf_fini(&ids);
 }
 
-/* The thread has an answer. */
+/* Replies to the client once the SASL thread has processed the client's token. */
 static void on_outcome(void *arg)
 {
     struct client_login *l = arg;
@@ -168,10 +171,12 @@ void sasl_service_on_token(struct sasl_service *s, struct client *c, int32_t xid
     } else {
         l = l ? l : begin_login(s, c);
         l->xid = xid;
-        /* What comes behind it may need the id that it proves. */
+        /* Stop reading from the client, because its next requests may need the identity that this
+         * token proves. */
         client_conn_pause(c->conn, CLIENT_CONN_PAUSE_LOGIN);
         sasl_talk_say(l->talk, token.data, slice_size(token));
-        /* The buffer that it was received in, and nobody reads again: a core dump would have it. */
+        /* Wipe the token from the receive buffer, so that it cannot appear in a core dump. The
+         * server does not read these bytes again. */
         explicit_bzero((uint8_t *)token.data, slice_size(token));
     }
 }
@@ -186,7 +191,7 @@ void sasl_service_on_close(struct client *c)
     }
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- starting and stopping ------------------------------------------------------------------- */
 
 static void close_sections(struct sasl_service *s)
 {
@@ -194,7 +199,7 @@ static void close_sections(struct sasl_service *s)
     s->rt->membership.members.logins = NULL;
 }
 
-/* How servers log in at one another. */
+/* Configures how the members of the ensemble authenticate to each other. */
 static void set_member_logins(struct sasl_service *s)
 {
     const struct config *cfg = s->rt->cfg;
@@ -214,7 +219,7 @@ static void set_member_logins(struct sasl_service *s)
     s->rt->membership.members.logins = &s->between;
 }
 
-/* Whether libsasl2 has the mechanisms that the sections need. */
+/* Returns true if libsasl2 has all the mechanisms that the loaded JAAS sections need. */
 static bool is_possible(const struct sasl_service *all)
 {
     const struct sasl_identity *const sections[] = { &all->known.clients, &all->known.members,

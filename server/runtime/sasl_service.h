@@ -3,8 +3,9 @@
 #define SERVER_RUNTIME_SASL_SERVICE_H
 
 /*
- * SASL authentication. Loads the JAAS file, starts the SASL threads, runs each client's login, and configures quorum
- * authentication (net/quorum_auth.h). Loop thread.
+ * Provides SASL authentication for the server. The module loads the JAAS file, starts the SASL
+ * threads, runs each client's login, and configures authentication between servers
+ * (net/quorum_auth.h). Call these functions on the event loop's thread.
  */
 #include "server/config/login_sections.h"
 #include "server/net/quiet.h"
@@ -12,26 +13,29 @@
 #include "server/net/sasl_thread.h"
 #include "server/runtime/base/runtime.h"
 
-/* The owner sets rt, and zeroes the rest. */
+/* The state of the SASL service. Before use, its owner must set rt and zero the other fields. */
 struct sasl_service {
     struct runtime *rt;
-    bool is_open;                  /* the threads are running */
-    struct sasl_thread accepting;  /* incoming logins */
-    struct sasl_thread connecting; /* logins at other servers */
-    struct login_sections known;   /* clients.service is NULL if clients cannot log in */
-    struct list unfinished;        /* struct client_login.by_age, oldest first */
-    struct loop_timer timer;       /* timeout of the oldest */
+    bool is_open;                  /* true while the SASL threads are running */
+    struct sasl_thread accepting;  /* the thread that handles incoming logins */
+    struct sasl_thread connecting; /* the thread that logs in to other servers */
+    /* The JAAS sections; clients.service is NULL if clients cannot log in. */
+    struct login_sections known;
+    /* Logins in progress, oldest first, linked through client_login.by_age. */
+    struct list unfinished;
+    struct loop_timer timer; /* fires when the oldest unfinished login times out */
     struct quorum_auth_config between;
-    struct quiet told[2]; /* its log rate limits */
+    struct quiet told[2]; /* rate limits for log messages about failed logins between servers */
 };
 
-/* Does nothing unless zoo.cfg names a JAAS file. 0, or -errno after logging an error. */
+/* Loads the JAAS file and starts the SASL threads, if zoo.cfg names a JAAS file. Returns 0, or
+ * -errno after logging an error. */
 int sasl_service_start(struct sasl_service *s);
-/* All connections must be closed. */
+/* Stops the SASL threads. The caller must have closed all connections. */
 void sasl_service_stop(struct sasl_service *s);
-/* A client's SASL request. The core receives the result as PEER_CLIENT_SASL. */
+/* Handles a SASL request from a client. The core receives the result as PEER_CLIENT_SASL. */
 void sasl_service_on_token(struct sasl_service *s, struct client *c, int32_t xid, struct wire *w);
-/* The client's connection has closed. */
+/* Frees the login state of a client whose connection has closed. */
 void sasl_service_on_close(struct client *c);
 
 #endif

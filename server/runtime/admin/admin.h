@@ -3,8 +3,10 @@
 #define SERVER_RUNTIME_ADMIN_ADMIN_H
 
 /*
- * Serves four-letter words, the HTTP ports and the control socket, and writes the audit log. The loop copies what a request
- * (struct question) needs from the other modules; the admin thread formats the reply with server/admin. Loop thread.
+ * Serves four-letter words, the HTTP ports and the control socket, and writes the audit log. For
+ * each request (struct question), the event loop copies the necessary data from the other modules.
+ * The admin thread then formats the reply with the code in server/admin. Call these functions on
+ * the event loop's thread.
  */
 #include <stdatomic.h>
 
@@ -16,27 +18,28 @@
 #include "server/runtime/replication/replication.h"
 #include "server/runtime/storage/storage.h"
 
-/* The request whose lists are being copied. */
+/* The progress of copying the lists that an admin request needs. The copying is spread over several
+ * iterations of the event loop. */
 struct list_copy {
-    struct question *question; /* NULL: none */
-    int stage;                 /* the current table */
-    struct htable_walk walk;   /* the position in it */
-    int32_t budget;            /* entries left in this iteration */
+    struct question *question; /* the request being served, or NULL if there is none */
+    int stage;                 /* which table is being copied */
+    struct htable_walk walk;   /* the position in the table that is being copied */
+    int32_t budget;            /* how many more entries may be copied in this loop iteration */
     int32_t tick_ms;
-    struct buf path; /* scratch */
+    struct buf path; /* a temporary buffer for znode paths */
 };
 
 struct http_listener {
-    struct http_port *http;     /* NULL: disabled, or it could not listen */
-    struct tls_terminator *tls; /* NULL: plain HTTP only */
+    struct http_port *http;     /* NULL if the port is disabled or could not be opened */
+    struct tls_terminator *tls; /* NULL if the port serves only plain HTTP */
 };
 
 enum { HTTP_ADMIN, HTTP_METRICS, HTTP_METRICS_BY_TLS, HTTP_LISTENERS };
 
 struct audit {
-    char *user;                  /* of this process */
-    struct buf lines;            /* of this iteration */
-    atomic_size_t waiting_bytes; /* queued for the admin thread */
+    char *user;                  /* the name of the user that runs this process */
+    struct buf lines;            /* the audit lines of the current loop iteration */
+    atomic_size_t waiting_bytes; /* the size of the lines that are queued for the admin thread */
 };
 
 struct admin {
@@ -44,25 +47,25 @@ struct admin {
     struct storage *storage;
     struct replication *replication;
     struct worker worker;        /* the admin thread */
-    struct thread_queue answers; /* its replies to four-letter words */
+    struct thread_queue answers; /* the admin thread's replies to four-letter words */
     struct loop_io answers_io;
     struct thread_queue questions; /* requests from the HTTP threads */
     struct loop_io questions_io;
     struct http_listener http[HTTP_LISTENERS];
-    struct control_port *control; /* NULL: there is no socket */
-    struct queue_item *waiting;   /* requests, oldest first */
+    struct control_port *control; /* NULL if the server has no control socket */
+    struct queue_item *waiting;   /* the requests that wait to be served, oldest first */
     struct queue_item **last_waiting;
     struct list_copy copy;
-    struct list edits;        /* writes in progress */
-    struct list backups;      /* waiting for their snapshot */
-    struct question *restore; /* in progress, or NULL */
-    int64_t restore_began_ms; /* monotonic */
-    int64_t trace_mask;       /* `stmk` */
+    struct list edits;        /* znode writes of admin requests that are in progress */
+    struct list backups;      /* backup requests that are waiting for their snapshot */
+    struct question *restore; /* the restore request in progress, or NULL */
+    int64_t restore_began_ms; /* when the restore began, on the monotonic clock */
+    int64_t trace_mask;       /* the trace mask that the four-letter word `stmk` sets */
     struct recent recent;
     struct audit audit;
     struct admin_stats {
-        int64_t snapshot_errors;  /* of those requested over HTTP */
-        int64_t restores_refused; /* because one was in progress */
+        int64_t snapshot_errors;  /* failures of snapshots that were requested over HTTP */
+        int64_t restores_refused; /* restores refused because another restore was in progress */
         int64_t restore_errors;
         struct summary restores_ms;
     } stats;
@@ -70,27 +73,32 @@ struct admin {
 
 void admin_init(struct admin *admin, struct runtime *rt, struct storage *storage,
                 struct replication *replication);
-/* Starts the admin thread and opens the ports. 0 or -errno. */
+/* Starts the admin thread and opens the admin ports. Returns 0 or -errno. */
 int admin_start(struct admin *admin);
-/* Replies to pending requests without waiting for their results. Call it before the client port closes. */
+/* Replies to pending requests without waiting for their results. Call it before the client port
+ * closes. */
 void admin_stop(struct admin *admin);
-/* Once per iteration: advances the pending requests. True: more work is ready. */
+/* Advances the pending admin requests. Call it once per loop iteration. Returns true if more work
+ * is ready. */
 bool admin_turn(struct admin *admin);
-/* The first bytes of a client connection, at least four. True: they are a four-letter word, and the reply is written or will
- * be (client_conn_ops.on_word). */
+/* Examines the first bytes of a client connection, of which there must be at least four. Returns
+ * true if they are a four-letter word, in which case the reply has been written or will be written
+ * later. The function serves client_conn_ops.on_word. */
 bool admin_on_word(struct admin *admin, struct client_conn *conn, const uint8_t *bytes, size_t len);
 
-/* For struct storage_ops. Valid from admin_init on, also after admin_stop. */
+/* These two functions handle the callbacks of struct storage_ops. They may be called at any time
+ * after admin_init, even after admin_stop. */
 void admin_on_snapshot(struct admin *admin, int64_t zxid, int error);
 void admin_on_restored(struct admin *admin, int64_t zxid, const char *reason);
 
-/* Execute PEER_DO_AUDIT_WRITE and PEER_DO_AUDIT_SESSION_END. */
+/* These two functions write the audit lines for the core's actions PEER_DO_AUDIT_WRITE and
+ * PEER_DO_AUDIT_SESSION_END. */
 void audit_log_write(struct admin *admin, const struct client *c, const struct pending *request,
                      const struct apply_result *result);
 void audit_log_session_end(struct admin *admin, int64_t session_id, int64_t zxid);
-/* Once per iteration: passes the new lines to the admin thread. */
+/* Passes the new audit lines to the admin thread. Call it once per loop iteration. */
 void audit_log_turn(struct admin *admin);
-/* The backlog of unwritten lines is at its limit. */
+/* Returns true if the backlog of unwritten audit lines exceeds its limit. */
 bool audit_log_is_full(const struct admin *admin);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* /commands/snapshot: waits for a snapshot that includes the current zxid, and opens it for download. */
+/* Implements /commands/snapshot, which waits for a snapshot that includes the current zxid, and
+ * opens that snapshot for download. */
 #include "server/runtime/admin/admin_internal.h"
 
 #include <errno.h>
@@ -37,7 +38,8 @@ static void answer(struct admin *admin, struct question *q, int error)
 void admin_backup_begin(struct admin *admin, struct question *q)
 {
     struct backup *b = q->backup;
-    /* Every znode is in it, whatever its ACL says. */
+    /* A backup requires full access, because a snapshot contains every znode regardless of its
+     * ACL. */
     bool may = admin_has_full_access(admin, &b->asker);
     if (!may || !admin->rt->peer->is_serving) {
         answer(admin, q, may ? -EAGAIN : -EACCES);
@@ -54,7 +56,9 @@ void admin_backup_on_snapshot(struct admin *admin, int64_t zxid, int error)
     list_for_each_safe (it, next, &admin->backups) {
         struct backup *b = list_entry(it, struct backup, link);
         if (error == 0 && b->zxid > zxid) {
-            continue; /* it was begun before, and the next one is due */
+            /* This snapshot began before the request arrived, so the request waits for the next
+             * snapshot. */
+            continue;
         }
         list_remove(&b->link);
         answer(admin, b->question, error == 0 ? open_snapshot(admin, zxid, b) : error);

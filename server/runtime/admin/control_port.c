@@ -33,8 +33,8 @@ struct control_conn {
     struct loop_io io;
     uid_t uid;
     enum conn_state state;
-    int64_t zxid;       /* that the awaited snapshot must include */
-    int64_t session_id; /* whose end is awaited */
+    int64_t zxid;       /* the zxid that the requested snapshot must include */
+    int64_t session_id; /* the session that a close-session request is closing */
     size_t len;
     char line[CONTROL_LINE_BYTES_MAX];
 };
@@ -47,7 +47,8 @@ static void conn_free(struct control_conn *c)
     free(c);
 }
 
-/* Frees c. One short line always fits into the socket's buffer. */
+/* Sends a one-line reply, closes the connection and frees c. A single send is enough, because one
+ * short line always fits into the socket's buffer. */
 __attribute__((format(printf, 2, 3))) static void reply(struct control_conn *c, const char *fmt,
                                                         ...)
 {
@@ -84,7 +85,8 @@ static void on_status(struct control_conn *c)
     }
 }
 
-/* During synchronization the tree may be a leader's that is not complete yet. */
+/* Handles a request for a snapshot. The request fails during synchronization, because the tree may
+ * then be an incomplete copy of the leader's tree. */
 static void on_snapshot(struct control_conn *c)
 {
     struct admin *admin = c->port->admin;
@@ -119,7 +121,7 @@ static void on_close_session(struct control_conn *c, int64_t id)
     c->state = CONN_AWAITS_SESSION_END;
     c->session_id = id;
     if (!was_local) {
-        /* The request that a leader submits when a session expires. */
+        /* Submit the same request that a leader submits when a session expires. */
         const struct request request = { .session_id = id,
                                          .type = OP_CLOSE_SESSION,
                                          .body = SLICE_EMPTY,
@@ -182,7 +184,8 @@ void control_port_on_snapshot(struct control_port *port, int64_t zxid, int error
     if (!port) {
         return;
     }
-    /* Without a leader, the commit of an acknowledged write may never have arrived. */
+    /* A server that is not serving reports the end of its synced log as well, because it may have
+     * logged an acknowledged write whose commit never arrived. */
     const struct peer *p = port->admin->rt->peer;
     int64_t end_zxid = p->is_serving ? zxid : p->zab.history.synced_zxid;
     list_for_each_safe (it, next, &port->conns) {
@@ -223,7 +226,8 @@ static void on_readable(void *arg, uint32_t events)
     }
 }
 
-/* The credentials cover the moment between bind and chmod, and file systems that ignore modes. */
+/* Accepts a connection only from root or from the server's own user. Checking the peer's
+ * credentials protects the socket between bind and chmod, and on file systems that ignore modes. */
 static void on_accept(void *arg, int fd, const struct sockaddr_storage *peer)
 {
     struct control_port *port = arg;
@@ -252,7 +256,7 @@ static int listen_at(struct control_port *port, int place)
     struct control_address *a = &port->address;
     int err = control_address_init(a, port->admin->rt->cfg->data_dir, place);
     if (err == 0) {
-        unlink(a->path); /* of a server that was killed */
+        unlink(a->path); /* remove any socket that a killed server left behind */
         err = listener_open_at(&port->listener, &port->admin->rt->loop, (struct sockaddr *)&a->un,
                                sizeof(a->un), 0, on_accept, port);
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens the AdminServer and metrics ports. An HTTPS port has a TLS terminator in front of the HTTP server. */
+/* Opens the AdminServer and metrics ports. An HTTPS port has a TLS terminator in front of the HTTP
+ * server. */
 #include "server/runtime/admin/admin_internal.h"
 
 #include <errno.h>
@@ -11,22 +12,23 @@
 #include "server/admin/admin_pages.h"
 #include "server/config/config_http.h"
 
-/* What comes with a command. */
+/* The default size limit for the body of an HTTP request. */
 enum { COMMAND_BYTES_MAX = 4096 };
 
-/* A port as the configuration has it. */
+/* The configured settings of one HTTP port. */
 struct wanted_port {
-    const char *name; /* static */
+    const char *name; /* a static string that names the port in log messages */
     const char *host;
     int port;
     enum channel_mode mode;
-    struct tls_options tls; /* this and the next for all modes but PLAIN */
+    struct tls_options tls; /* tls and reloads apply in every mode except CHANNEL_PLAIN */
     bool reloads;
     bool (*greet)(struct http_request *r); /* may be NULL */
     bool (*pages)(struct http_request *r);
 };
 
-/* On the thread of the port's TLS terminator. */
+/* Passes a client's connection, and the subject of its certificate if it has one, to the HTTP
+ * server. Runs on the thread of the port's TLS terminator. */
 static void serve_client(void *arg, int fd, const struct sockaddr_storage *client,
                          const X509 *certificate)
 {
@@ -78,8 +80,9 @@ static void close_listener(struct http_listener *e)
     *e = (struct http_listener){ NULL, NULL };
 }
 
-/* Whoever wants to look at a server that works should not keep it from working, unless he has asked for a guard. 0, or
- * -EINVAL after an ERROR line. */
+/* Opens one HTTP port. A failure to listen only logs a warning and returns 0, because a monitoring
+ * port should not stop a working server. If the port's TLS settings are unusable, returns -EINVAL
+ * after logging an error, because the operator has requested that protection. */
 static int open_listener(struct admin *admin, const struct wanted_port *w, struct http_listener *e)
 {
     int err = open_http(admin, w, &e->http);
@@ -116,7 +119,8 @@ static int open_admin(struct admin *admin)
     return cfg->admin_enabled ? open_listener(admin, &wanted, &admin->http[HTTP_ADMIN]) : 0;
 }
 
-/* One number for both is one port for both. */
+/* Opens the metrics ports. If the HTTP and HTTPS port numbers are equal, a single port accepts both
+ * protocols. */
 static int open_metrics(struct admin *admin)
 {
     const struct config *cfg = admin->rt->cfg;

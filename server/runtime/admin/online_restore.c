@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* /commands/restore, on a standalone server. The job thread reads the uploaded snapshot while clients are still served.
- * Then the server closes all sessions and begins a new epoch with that tree (D4). */
+/* Implements /commands/restore on a standalone server. The job thread reads the uploaded snapshot
+ * while the server continues to serve clients. The server then closes all sessions and begins a new
+ * epoch with the uploaded tree (D4). */
 #include "server/runtime/admin/admin_internal.h"
 
 #include <inttypes.h>
@@ -20,7 +21,7 @@ static void answer(struct admin *admin, struct question *q, enum rollback_outcom
     worker_push(&admin->worker, &q->item);
 }
 
-/* The one under way. */
+/* Finishes the restore that is in progress, and replies to its request. */
 static void end(struct admin *admin, enum rollback_outcome outcome, const char *reason)
 {
     struct question *q = admin->restore;
@@ -51,19 +52,21 @@ void admin_on_restored(struct admin *admin, int64_t zxid, const char *reason)
     end(admin, ROLLBACK_DONE, NULL);
 }
 
-/* ---- reading it ------------------------------------------------------------------------------ */
+/* ---- reading the uploaded snapshot ----------------------------------------------------------- */
 
 struct reading {
-    struct store_job job; /* first */
+    /* Must be the first field, because the job's callbacks cast the pointer. */
+    struct store_job job;
     struct admin *admin;
-    int fd; /* the question's */
+    int fd; /* the uploaded snapshot; owned by the request */
     struct backup_tree backup;
     int rc;
-    const char *reason;      /* static text */
-    const char *clock_error; /* likewise */
+    const char *reason; /* a static string that says why the snapshot is unreadable, or NULL */
+    /* A static string that says why the clock forbids the restore, or NULL. */
+    const char *clock_error;
 };
 
-/* On the job thread. */
+/* Reads the uploaded snapshot and checks the clock. Runs on the job thread. */
 static void read_backup(struct store_job *job)
 {
     struct reading *r = (struct reading *)job;
@@ -105,7 +108,7 @@ static void backup_read(struct store_job *job)
     free(r);
 }
 
-/* ---- taking it ------------------------------------------------------------------------------- */
+/* ---- accepting a restore request ------------------------------------------------------------- */
 
 static enum rollback_outcome check(const struct admin *admin, const struct rollback *b)
 {

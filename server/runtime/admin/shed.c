@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* /commands/shed_connections: closes a percentage of the client connections, so that they move to other servers. */
+/* Implements /commands/shed_connections, which closes a percentage of the client connections so
+ * that those clients move to other servers. */
 #include "server/runtime/admin/admin_internal.h"
 
 #include <inttypes.h>
 
 #include "common/log.h"
 
-/* Those that are closed stand as evenly among the others as the share allows. */
+/* Closes the given percentage of the client connections, spread evenly over the list of
+ * connections. Returns the number of closed connections. */
 static int64_t close_share(struct admin *admin, int percentage)
 {
     int64_t closed = 0;
-    int due = 0; /* in hundredths of a connection */
+    int due = 0; /* how much is due to be closed, in hundredths of a connection */
     list_for_each_safe (it, next, &admin->rt->port.conns.open) {
         due += percentage;
         if (due >= 100) {

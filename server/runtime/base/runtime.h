@@ -3,8 +3,10 @@
 #define SERVER_RUNTIME_BASE_RUNTIME_H
 
 /*
- * The state that all modules of the I/O layer share: configuration, event loop, core, client port. This is the lowest module;
- * it calls upwards only through after_step. Loop thread; other threads may read cfg and seed.
+ * Holds the state that all modules of the server's I/O layer share: the configuration, the event
+ * loop, the core and the client port. This is the lowest module of the layer, and it calls higher
+ * modules only through the callback after_step. The state belongs to the event loop's thread, but
+ * other threads may read cfg and seed.
  */
 #include "server/config/config.h"
 #include "server/config/membership.h"
@@ -23,22 +25,25 @@ struct runtime {
     struct outbox outbox;
     struct client_port port;
     struct tls_source client_tls; /* open if clients may use TLS */
-    struct tls_source quorum_tls; /* open if servers may */
+    struct tls_source quorum_tls; /* open if the connections between servers may use TLS */
     struct auth_options auth;
-    struct buf enforced_schemes; /* the core borrows it */
+    /* The auth schemes that clients must use; the core borrows this buffer. */
+    struct buf enforced_schemes;
     int32_t enforced_scheme_count;
     uint64_t seed;
-    int64_t start_ms; /* monotonic */
+    int64_t start_ms; /* when the server started, on the monotonic clock */
     int failure;      /* the -errno that stopped the loop, or 0 */
-    bool is_stopping; /* no new work is started */
+    bool is_stopping; /* true during shutdown, when no new work is started */
     struct client_port_counters {
         int64_t connect_requests;
-        int64_t connects_refused; /* by the token bucket */
+        /* Connect requests that the rate limit (a token bucket) refused. */
+        int64_t connects_refused;
         int64_t revalidate_requests;
         int64_t oversized; /* requests too large to read */
         int64_t auth_failed;
     } stats;
-    /* Called outside the core, so it may step the core again. */
+    /* Called after each step of the core. The core has returned by then, so the callback may step
+     * the core again. */
     void (*after_step)(void *arg);
     void *arg;
 };
@@ -48,14 +53,17 @@ static inline bool runtime_is_standalone(const struct runtime *rt)
     return rt->membership.is_alone;
 }
 
-/* Timestamps the event, steps the core, and calls after_step. Not from an action of the core. */
+/* Timestamps the event, passes it to the core, and calls after_step. Do not call this function
+ * while executing one of the core's actions. */
 void runtime_step(struct runtime *rt, struct peer_event *ev);
 void runtime_step_zab(struct runtime *rt, struct zab_event *event);
-/* Calls after_step, for state that changed without a step. */
+/* Calls the callback after_step. Use it when state has changed without a step of the core. */
 void runtime_after_step(struct runtime *rt);
-/* Stops the loop with a fatal -errno. The caller has logged the cause. */
+/* Stops the event loop because of the fatal error err, a negative errno. The caller must have
+ * logged the cause. */
 void runtime_fail(struct runtime *rt, int err);
-/* Loads the certificates for clients, unless they are loaded. 0, or -EINVAL after logging an error. */
+/* Loads the TLS certificates for client connections, unless they are already loaded. Returns 0, or
+ * -EINVAL after logging an error. */
 int runtime_open_client_tls(struct runtime *rt);
 
 #endif

@@ -3,8 +3,10 @@
 #define SERVER_RUNTIME_REPLICATION_ABSENCE_WATCH_H
 
 /*
- * On a member whose zoo.cfg has been reduced to its own line: tells the core when all other recorded members have been absent for
- * initLimit (F11, core/zab_sole.h). A silent member is not absent, because it may be serving. Loop thread.
+ * Detects when a member whose zoo.cfg has been reduced to its own server.N line may serve alone.
+ * The module notifies the core once all other recorded members have been absent for initLimit (F11,
+ * core/zab_sole.h). A member that merely does not respond does not count as absent, because it may
+ * still be serving. The module runs on the event loop's thread.
  */
 #include "server/net/election_port.h"
 #include "server/runtime/base/runtime.h"
@@ -15,7 +17,8 @@ struct absence_watch {
     struct loop_timer timer;
 };
 
-/* Ends by itself if this server is no such member, or no longer. */
+/* Starts checking periodically whether the other members are absent. The checks stop by themselves
+ * as soon as this server is not waiting to become the only member. */
 void absence_watch_start(struct absence_watch *w, struct runtime *rt, struct election_port *port);
 void absence_watch_stop(struct absence_watch *w);
 

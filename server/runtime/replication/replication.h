@@ -3,10 +3,13 @@
 #define SERVER_RUNTIME_REPLICATION_REPLICATION_H
 
 /*
- * Connects the ZAB core to the other servers. Turns traffic on the election and quorum ports into events, and executes the core's
- * replication actions, using storage for those that touch the disk. Loop thread.
+ * Connects the ZAB core to the other servers. The module turns traffic on the election and quorum
+ * ports into events for the core, and executes the core's replication actions. It passes the
+ * actions that involve the disk to the storage module. Call these functions on the event loop's
+ * thread.
  *
- * A standalone server may call all functions but replication_on_action; they do nothing there.
+ * A standalone server may call every function except replication_on_action, and the calls do
+ * nothing.
  */
 #include "server/net/election_port.h"
 #include "server/net/learner_port.h"
@@ -18,7 +21,8 @@
 #include "server/runtime/storage/storage.h"
 #include "server/store/snapshot_receiver.h"
 
-/* The owner sets rt and storage, and zeroes the rest. */
+/* The state of the replication module. Before use, its owner must set rt and storage, and zero the
+ * other fields. */
 struct replication {
     struct runtime *rt;
     struct storage *storage;
@@ -27,39 +31,44 @@ struct replication {
     struct learner_port learners;
     struct image_sender sender;
     struct log_sender log_sender;
-    struct snapshot_receiver *receiver; /* NULL: no snapshot is being received */
+    struct snapshot_receiver *receiver; /* NULL unless a snapshot is being received */
     int64_t receiving_link;
     int64_t receiving_zxid;
-    bool was_read_only;           /* as last logged */
-    int64_t role_since_ms;        /* monotonic */
-    struct loop_timer peer_check; /* set while looking or leading */
+    bool was_read_only; /* whether the server was in read-only mode when its mode was last logged */
+    int64_t role_since_ms;        /* when the current role began, on the monotonic clock */
+    struct loop_timer peer_check; /* runs while this server is in an election or is the leader */
     struct split_brain_watch split_brain;
     struct absence_watch absence;
-    struct quiet unreadable; /* log rate limit: malformed votes */
-    struct quiet outdated;   /* log rate limit: votes of ZooKeeper 3.4 */
-    struct quiet unrelated;  /* likewise: unrelated databases */
+    struct quiet unreadable; /* rate limit for log messages about malformed votes */
+    struct quiet outdated;   /* rate limit for log messages about votes from ZooKeeper 3.4 */
+    struct quiet unrelated;  /* rate limit for log messages about unrelated databases */
     struct replication_stats {
         int64_t looking_count;
-        int64_t looking_since_ms; /* monotonic; 0: it has a leader */
+        /* When the election began, on the monotonic clock, or 0 if the server has a leader. */
+        int64_t looking_since_ms;
         struct summary elections_ms;
-        struct summary joins_ms; /* from the election to serving as a learner */
+        /* The time from the election until the server serves as a learner. */
+        struct summary joins_ms;
     } stats;
 };
 
-/* Opens the election port; call it before the peer starts. 0, or -errno after logging an error. */
+/* Opens the election port. Call it before the core (struct peer) starts. Returns 0, or -errno after
+ * logging an error. */
 int replication_start(struct replication *r);
 void replication_stop(struct replication *r);
 
-/* Executes PEER_DO_ZAB, during the step. */
+/* Executes a replication action (PEER_DO_ZAB) at once, while the core's step is still running. */
 void replication_on_action(struct replication *r, const struct zab *z, const struct zab_action *a);
 /* Passes a pending disk failure to the core, and logs changes of read-only mode. */
 void replication_after_step(struct replication *r);
-/* Once per iteration: reports closed links, and sends learners a slice of the log or snapshot. True: more work is ready. */
+/* Reports closed connections to the core, and sends the next part of the log or snapshot to
+ * synchronising learners. Call it once per loop iteration. Returns true if more work is ready. */
 bool replication_turn(struct replication *r);
-/* At the end of each iteration: sends the queued packets. */
+/* Sends the packets that are queued for other servers. Call it at the end of each loop
+ * iteration. */
 void replication_flush(struct replication *r);
 
-/* For struct storage_ops. */
+/* These three functions handle the corresponding callbacks of struct storage_ops. */
 void replication_on_received_saved(struct replication *r);
 bool replication_is_transferring(const struct replication *r);
 void replication_cancel_transfer(struct replication *r);

@@ -10,7 +10,7 @@
 
 static const char module[] = "zab";
 
-/* ---- it may happen --------------------------------------------------------------------------- */
+/* ---- warning of a risk of split brain -------------------------------------------------------- */
 
 static void warn_of_other_file(struct split_brain_watch *w, const struct zab *z, int64_t sid,
                                const struct notification *n)
@@ -34,7 +34,7 @@ static void warn_of_other_file(struct split_brain_watch *w, const struct zab *z,
     quorum_config_unref(other);
 }
 
-/* ---- it has happened ------------------------------------------------------------------------- */
+/* ---- detecting a second leader --------------------------------------------------------------- */
 
 static bool follows(const struct leader *l, int64_t sid)
 {
@@ -46,7 +46,8 @@ static bool follows(const struct leader *l, int64_t sid)
     return false;
 }
 
-/* Settled servers say whom they follow to one that looks for a leader. */
+/* Sends the server sid a notification that pretends that this server is in an election. A server
+ * that has a leader replies to such a notification by naming its leader. */
 static void ask(const struct zab *z, struct election_port *port, int64_t sid)
 {
     const struct vote *v = &z->election.current;
@@ -103,7 +104,8 @@ void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64
                          const struct notification *n)
 {
     warn_of_other_file(w, z, sid, n);
-    if (!zab_fork_is_refusing(z, clock_now_ms())) { /* that has its own message and remedy */
+    /* Diverged histories have their own message and remedy. */
+    if (!zab_fork_is_refusing(z, clock_now_ms())) {
         notice_second_leader(w, z, sid, n);
     }
 }

@@ -3,8 +3,9 @@
 #define SERVER_RUNTIME_REPLICATION_SPLIT_BRAIN_H
 
 /*
- * Detects and logs split brain. Apache's servers count quorums by their own zoo.cfg, so a partition during a membership change
- * can leave a leader on each side (ZAB-21). Loop thread.
+ * Detects and logs split brain. Each of Apache's servers counts quorums by its own zoo.cfg, so a
+ * network partition during a membership change can leave a leader on each side (ZAB-21). The module
+ * runs on the event loop's thread.
  */
 #include "server/core/second_leader.h"
 #include "server/core/zab.h"
@@ -16,10 +17,12 @@ struct split_brain_watch {
     struct second_leader second;
 };
 
-/* On the leader: asks each voter that does not follow it for its leader. The replies are votes. */
+/* Queries each voter that does not follow this leader, to find out which leader that voter follows.
+ * The replies arrive as votes. Call it only on the leader. */
 void split_brain_probe(struct split_brain_watch *w, const struct zab *z,
                        struct election_port *port);
-/* Checks a vote, before the core receives it. */
+/* Checks a vote for signs of split brain, and logs them. Call it before passing the vote to the
+ * core. */
 void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64_t sid,
                          const struct notification *n);
 

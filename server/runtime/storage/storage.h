@@ -3,10 +3,12 @@
 #define SERVER_RUNTIME_STORAGE_STORAGE_H
 
 /*
- * Connects the core to the data directory: recovery, the transaction log, snapshots, and the threads that write them. The file
- * formats are in server/store. Loop thread, unless a function says otherwise.
+ * Connects the core to the data directory. The module manages recovery, the transaction log,
+ * snapshots, and the threads that write them. The file formats are implemented in server/store.
+ * Call these functions on the event loop's thread, unless a function's comment says otherwise. The
+ * order of calls is:
  *
- *      storage_recover -> storage_start -> ... -> storage_stop -> storage_close
+ *   storage_recover -> storage_start -> ... -> storage_stop -> storage_close
  */
 #include <stdatomic.h>
 
@@ -21,112 +23,139 @@
 #include "server/store/recovery.h"
 #include "server/store/txnlog_tail.h"
 
-/* Calls to the modules above. */
+/* The callbacks through which the storage module calls higher modules. */
 struct storage_ops {
-    /* snapshot.<zxid> is durable; or it failed or was cancelled, and error is the -errno. */
+    /* Called when a snapshot has ended. error is 0 if snapshot.<zxid> is durable, or -errno if the
+     * snapshot failed or was cancelled. */
     void (*on_snapshot)(void *arg, int64_t zxid, int error);
-    /* storage_restore has ended with the tree at zxid, or with 0 if the server is stopping. reason: static text if the restore
-     * failed, else NULL. Only the first call for a restore counts. */
+    /* Called when storage_restore has ended. zxid is the zxid of the restored tree, or 0 if the
+     * server is stopping. reason is a static string if the restore failed, and NULL otherwise. If
+     * there are several calls for one restore, only the first counts. */
     void (*on_restored)(void *arg, int64_t zxid, const char *reason);
-    /* The snapshot of storage_save_received is durable. */
+    /* Called when the snapshot that storage_save_received started is durable. */
     void (*on_received_saved)(void *arg);
-    /* A snapshot transfer to a learner holds the tree's only image, so no snapshot can be written meanwhile. */
+    /* Returns true if the tree is being sent to a learner. The tree supports only one point-in-time
+     * image at once, so no snapshot can be written during that transfer. */
     bool (*is_transferring)(void *arg);
-    /* The tree is about to be replaced. */
+    /* Cancels any transfer of the tree to a learner, because the tree is about to be replaced. */
     void (*cancel_transfer)(void *arg);
 };
 
-/* The owner sets rt, ops and arg, and zeroes the rest. */
+/* The state of the storage module. Before use, its owner must set rt, ops and arg, and zero the
+ * other fields. */
 struct storage {
     struct runtime *rt;
     const struct storage_ops *ops;
     void *arg;
     struct recovery recovered; /* owns the tree and the directory names */
-    struct log_thread *log;    /* NULL during a history job or a disk failure */
-    struct snap_thread *snap;  /* likewise */
+    /* NULL while the disk has failed, or while a job of history_jobs.c is rewriting or reloading
+     * the data. */
+    struct log_thread *log;
+    /* The snapshot thread, which is NULL whenever the log thread is NULL. */
+    struct snap_thread *snap;
     struct job_thread *jobs;
-    int32_t disk_jobs;          /* unfinished history jobs */
-    struct thread_queue events; /* struct store_event, from the three threads */
+    int32_t disk_jobs; /* the number of unfinished jobs of history_jobs.c */
+    /* Carries struct store_event from the log, snapshot and job threads. */
+    struct thread_queue events;
     struct loop_io events_io;
 
     struct snapshotter snapshotter;
     struct loop_timer snapshot_slice;
     atomic_bool snapshot_wanted;
-    int64_t log_bytes;       /* since the last snapshot */
-    int64_t snapshot_count;  /* written since the start */
-    bool is_saving_received; /* the running snapshot is storage_save_received's */
-    int64_t shared_zxid;     /* of that call */
+    int64_t log_bytes;      /* bytes logged since the last snapshot */
+    int64_t snapshot_count; /* snapshots written since the server started */
+    /* True if storage_save_received started the snapshot that is being written. */
+    bool is_saving_received;
+    /* How far the leader shares the old log, as passed to storage_save_received. */
+    int64_t shared_zxid;
 
     struct loop_timer sync_tick; /* set while the log has data to sync */
     struct sync_limit sync_limit;
-    bool is_disk_bad;        /* out of the quorum until a probe succeeds */
-    bool is_failure_pending; /* the core gets DISK_FAILED after this step */
-    int disk_pause_ms;       /* before the first probe */
-    int64_t disk_back_ms;    /* monotonic, of the last recovery; 0: none */
+    /* True after a disk failure; the server stays out of the quorum until a probe of the disk
+     * succeeds. */
+    bool is_disk_bad;
+    bool is_failure_pending; /* true if the core must be sent DISK_FAILED after the current step */
+    int disk_pause_ms;       /* the delay between a disk failure and the first probe of the disk */
+    /* When the disk last recovered from a failure, on the monotonic clock, or 0 if it never has. */
+    int64_t disk_back_ms;
     struct loop_timer disk_retry;
 
     struct storage_stats {
-        struct summary starts_ms; /* recovery at startup, as the next two */
+        struct summary starts_ms; /* The three starts_ fields measure the recovery at startup. */
         struct summary starts_snapshot_ms;
         struct summary starts_txns;
         struct summary fsyncs_us;
-        struct summary fsyncs_txns; /* txns per sync */
+        struct summary fsyncs_txns; /* the number of txns per fsync */
         int64_t fsync_slow_count;
     } stats;
 };
 
 /* ---- storage.c ---- */
 
-/* Reads the data directory into recovered. 0, or -errno after logging an error. */
+/* Reads the data directory into s->recovered. Returns 0, or -errno after logging an error. */
 int storage_recover(struct storage *s);
-/* Reads what an ensemble member needs besides r. The caller frees the tail's entries. Returns as above. */
+/* Reads the epoch files and the last txns of the log, which an ensemble member needs in addition to
+ * the recovered state r. The caller frees tail->entries. Returns 0, or -errno after logging an
+ * error. An unreadable log causes only a warning. */
 int storage_read_epochs_and_tail(const struct storage *s, const struct recovery *r,
                                  struct epochs *epochs, struct history_tail *tail);
-/* Starts the log, snapshot and job threads; the loop and the peer must exist. 0 or -errno. */
+/* Starts the log, snapshot and job threads. The event loop and the core (struct peer) must already
+ * exist. Returns 0 or -errno. */
 int storage_start(struct storage *s);
-/* Begins the snapshot of the start, if one is due, and blocks for a moment: that of a small tree is then durable before the server
- * reports that it is ready. The peer must have started. */
+/* Begins a snapshot at startup if one is due, and waits briefly for it. The snapshot of a small
+ * tree is thus durable before the server reports that it is ready. The core (struct peer) must have
+ * been started. */
 void storage_begin_first_snapshot(struct storage *s);
-/* Syncs what was logged, stops the threads, and handles their last events. */
+/* Syncs the log, stops the storage threads, and handles their last events. */
 void storage_stop(struct storage *s);
 /* Removes the timers and the event queue. */
 void storage_close(struct storage *s);
 
-/* Twice jute.maxbuffer: the largest txn that every peer can read. */
+/* Returns the size of the largest txn that every peer can read, which is twice jute.maxbuffer. */
 size_t storage_entry_bytes_max(const struct storage *s);
-/* Once per iteration: passes the core's new log entries to the log thread as one batch. */
+/* Passes the core's new log entries to the log thread as one batch. Call it once per loop
+ * iteration. */
 void storage_flush_log(struct storage *s);
-/* Once per iteration: begins a snapshot that is due, or encodes a slice of the running one. True: more work is ready. */
+/* Begins a snapshot if one is due, or encodes the next part of the snapshot in progress. Call it
+ * once per loop iteration. Returns true if more work is ready. */
 bool storage_turn(struct storage *s);
 
-/* Any thread, and safe in a signal handler. */
+/* Requests a snapshot. It is safe to call this function from any thread and from a signal
+ * handler. */
 void storage_request_snapshot(struct storage *s);
-/* Writes the tree that the leader sent as a snapshot, at full speed. The old log will stay up to shared_zxid. */
+/* Writes the tree that the leader has sent as a snapshot, without throttling. The old log will be
+ * kept up to shared_zxid, because the leader shares that part of the history. */
 void storage_save_received(struct storage *s, int64_t shared_zxid);
 void storage_cancel_snapshot(struct storage *s);
 
-/* Logs "cannot <what>". A standalone server then exits; a member leaves the quorum until its disk works again (S13). */
+/* Handles a disk failure, and logs "cannot <what>". A standalone server then exits. An ensemble
+ * member leaves the quorum until its disk works again (S13). */
 void storage_fail(struct storage *s, int err, const char *what);
 
 /* ---- history_jobs.c ---- */
 
-/* Durable on return, or storage_fail was called. */
+/* Write the files acceptedEpoch and currentEpoch, respectively. On return, the file is durable, or
+ * the function has called storage_fail. */
 void storage_save_accepted_epoch(struct storage *s, int64_t epoch);
 void storage_save_current_epoch(struct storage *s, int64_t epoch);
 /* Replaces the tree in memory. Takes ownership of tree and sessions. */
 void storage_install_tree(struct storage *s, struct data_tree *tree, struct saved_session *sessions,
                           size_t session_count);
 
-/* These run on the job thread, and the core receives the result as an event. */
+/* These three functions truncate the log, reload the data from disk, and discard the history,
+ * respectively. The work runs on the job thread, and the core receives the result as an event. */
 void storage_truncate(struct storage *s, int64_t zxid);
 void storage_reload(struct storage *s);
 void storage_discard(struct storage *s);
-/* The leader's tree is durable as snapshot.<zxid>: sets aside what the leader does not share, and starts a new log. */
+/* Sets aside the part of the old history that the leader does not share, and starts a new log. Call
+ * it once the leader's tree is durable as snapshot.<zxid>. */
 void storage_restart_log(struct storage *s, int64_t zxid);
-/* Standalone only. Begins a new history with the backup's tree, which it takes, and keeps the old files for a week. No client is
- * served until on_restored. */
+/* Begins a new history with the backup's tree, and takes ownership of that tree. The old files are
+ * kept for a week. The server does not serve clients until it calls on_restored. Only a standalone
+ * server may call this function. */
 void storage_restore(struct storage *s, const struct backup_tree *backup);
-/* The core has received DISK_FAILED: stops writing, and probes the disk until it works. */
+/* Stops writing to the disk, and probes the disk until it works again. Call it after the core has
+ * received DISK_FAILED. */
 void storage_suspend(struct storage *s);
 
 #endif
