@@ -2,15 +2,19 @@
 #ifndef SERVER_ADMIN_ADMIN_CREDENTIALS_H
 #define SERVER_ADMIN_ADMIN_CREDENTIALS_H
 
-/* Who asks over HTTP for what not everybody may have. He says in the header Authorization how he proves it; what belongs to the
- * other ways is NULL. All text is owned. */
+/* The credentials of an HTTP client that requests a privileged operation. The client's
+ * Authorization header selects the authentication scheme, and the strings of the other schemes are
+ * NULL. The struct owns all its strings. */
 #include <sys/socket.h>
 
 struct admin_credentials {
-    char *user; /* `digest USER:PASSWORD', or HTTP's Basic authentication */
+    char *user; /* from the scheme `digest USER:PASSWORD', or from HTTP Basic authentication */
     char *password;
-    char *subject; /* `x509': of the certificate that he has shown, as Java writes it */
-    struct sockaddr_storage address; /* `ip': of his end of the connection; else AF_UNSPEC */
+    /* For the scheme `x509', this is the subject of the client's certificate, in Java's format. */
+    char *subject;
+    /* For the scheme `ip', this is the client's address. For other schemes its family is
+     * AF_UNSPEC. */
+    struct sockaddr_storage address;
 };
 
 void admin_credentials_fini(struct admin_credentials *a);

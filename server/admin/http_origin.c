@@ -12,7 +12,9 @@ static bool is_site_of(const char *origin, const char *host)
 
 bool http_origin_is_foreign(const struct http_origin *site)
 {
-    if (site->fetch) { /* a page cannot set it, and a proxy passes it on */
+    /* A web page cannot forge the Sec-Fetch-Site header, and a proxy forwards it, so it takes
+     * precedence over the Origin header. */
+    if (site->fetch) {
         return strcmp(site->fetch, "same-origin") != 0 && strcmp(site->fetch, "none") != 0;
     }
     return site->origin && !is_site_of(site->origin, site->host) &&

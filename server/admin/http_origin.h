@@ -3,26 +3,29 @@
 #define SERVER_ADMIN_HTTP_ORIGIN_H
 
 /*
- * Whether a browser asks for the server's own page, or has been led here by another site: by a form or a script there, or
- * by a name that the other site has made to mean this address (DNS rebinding). Pure.
+ * Decides whether a browser's request comes from the server's own web page, or was triggered by
+ * another site. Another site can trigger a request with a form or a script, or by making its own
+ * host name resolve to this server's address (DNS rebinding). This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
-/* What a request says of itself; NULL: nothing. */
+/* The HTTP headers that show where a request comes from. A field is NULL if the request does not
+ * have that header. */
 struct http_origin {
-    const char *host;      /* Host: whom the client asks */
-    const char *forwarded; /* X-Forwarded-Host: whom it has asked, if a proxy is between */
-    const char *origin;    /* Origin: where the page comes from that asks */
-    const char *fetch;     /* Sec-Fetch-Site: what the browser thinks of it */
-    const char *language;  /* Accept-Language: each browser sends it, and nothing that is none */
+    const char *host;      /* Host: the host that the request is addressed to */
+    const char *forwarded; /* X-Forwarded-Host: the original Host, if a proxy is in between */
+    const char *origin;    /* Origin: the site of the page that made the request */
+    const char *fetch;    /* Sec-Fetch-Site: whether the browser considers the request cross-site */
+    const char *language; /* Accept-Language: every browser sends it, and other clients do not */
 };
 
-/* Whether a page of another site has made the request. */
+/* Returns true if a web page of another site has made the request. */
 bool http_origin_is_foreign(const struct http_origin *site);
 
-/* Returns the host name by which a browser asks, which must be one of this server's; *len is its length. NULL: nothing is to
- * be checked, since it is an address or localhost, or the client is no browser. */
+/* Returns the host name that a browser has put in the Host header, and sets *len to its length. The
+ * caller must check that the name belongs to this server. Returns NULL if no check is needed,
+ * because the host is an IP address or localhost, or because the client is not a browser. */
 const char *http_origin_claimed_name(const struct http_origin *site, size_t *len);
 
 #endif

@@ -2,39 +2,44 @@
 #ifndef SERVER_ADMIN_ROLLBACK_H
 #define SERVER_ADMIN_ROLLBACK_H
 
-/* A snapshot that somebody elsewhere wants in place of the tree: the command restore of Apache's AdminServer. It is asked for
- * twice: whether it may be sent, and once it is here. Any thread, one at a time. */
+/* The request and the result of the command `restore` of Apache's AdminServer, with which a remote
+ * client uploads a snapshot to replace the server's tree. The server handles the request twice:
+ * first to decide whether the client may upload, and again when the snapshot has arrived. Any
+ * thread may use the struct, but only one thread at a time. */
 #include <jansson.h>
 #include <stdint.h>
 
 #include "server/admin/admin_credentials.h"
 
 enum rollback_outcome {
-    ROLLBACK_DONE, /* or, before the snapshot is here: it may be sent */
+    ROLLBACK_DONE, /* the tree was restored; or, before the upload, the client may upload */
     ROLLBACK_FORBIDDEN,
-    ROLLBACK_MEMBER, /* of an ensemble: the others have the old tree */
+    /* Refused, because this server is a member of an ensemble, whose other members would still have
+     * the old tree. */
+    ROLLBACK_MEMBER,
     ROLLBACK_NOT_SERVING,
-    ROLLBACK_BUSY,       /* with another one */
-    ROLLBACK_UNREADABLE, /* it is no whole snapshot */
-    ROLLBACK_FAILED,     /* it could not be written: the tree is what it was */
+    ROLLBACK_BUSY,       /* another restore is in progress */
+    ROLLBACK_UNREADABLE, /* the upload is not a complete snapshot */
+    /* The snapshot could not be written, or the host's clock is wrong. The tree is unchanged. */
+    ROLLBACK_FAILED,
     ROLLBACK_OUTCOMES,
 };
 
 struct rollback {
-    /* What is asked: */
+    /* These fields describe the client's request. */
     struct admin_credentials asker;
-    int fd; /* of the snapshot, owned; -1: it is not here yet */
-    /* The answer: */
+    int fd; /* owned; the uploaded snapshot, or -1 before the upload */
+    /* These fields hold the result of the request. */
     enum rollback_outcome outcome;
-    const char *reason; /* of UNREADABLE and FAILED; static text */
-    int64_t zxid;       /* of the tree, once it is there */
+    const char *reason; /* static text that explains ROLLBACK_UNREADABLE or ROLLBACK_FAILED */
+    int64_t zxid;       /* the zxid of the restored tree, once the restore has succeeded */
 };
 
 struct rollback *rollback_new(void);
-/* NULL is fine. */
+/* Frees the request and closes its snapshot file. Does nothing if r is NULL. */
 void rollback_free(struct rollback *r);
 
-/* The status of HTTP for this outcome. */
+/* Returns the HTTP status code for the outcome of the request. */
 int rollback_status(const struct rollback *r);
 void rollback_print(const struct rollback *r, json_t *out);
 

@@ -2,8 +2,9 @@
 #ifndef SERVER_ADMIN_SHED_H
 #define SERVER_ADMIN_SHED_H
 
-/* A share of the clients' connections that is to be closed, so that these clients go to other servers: the command
- * shed_connections of Apache's AdminServer. Any thread, one at a time. */
+/* The request and the result of the command `shed_connections` of Apache's AdminServer, which
+ * closes a percentage of the client connections so that those clients move to other servers. Any
+ * thread may use the struct, but only one thread at a time. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,18 +13,19 @@
 #include "server/admin/admin_credentials.h"
 
 struct shed {
-    /* What is asked: */
+    /* These fields describe the client's request. */
     struct admin_credentials asker;
     int percentage;
-    /* The answer: */
+    /* These fields hold the result of the request. */
     bool is_allowed;
-    int64_t count; /* of those that were closed */
+    int64_t count; /* the number of connections that the server has closed */
 };
 
-/* Of {"percentage": 0 to 100}. NULL: it is something else. */
+/* Parses a request body of the form {"percentage": N}, where N is an integer from 0 to 100. Returns
+ * a new request, or NULL if the body has any other form. */
 struct shed *shed_parse(const struct buf *body);
 void shed_print(const struct shed *s, json_t *out);
-/* NULL is fine. */
+/* Frees the request. Does nothing if s is NULL. */
 void shed_free(struct shed *s);
 
 #endif

@@ -15,7 +15,8 @@ void subtree_copy_free(struct subtree_copy *copy)
     }
 }
 
-/* The next znode of root's subtree in pre-order that is not below n, or NULL. */
+/* Returns the znode that follows n and all its descendants in a pre-order walk of the subtree at
+ * root. Returns NULL at the end of the subtree. */
 static const struct znode *skip_subtree(const struct znode *n, const struct znode *root)
 {
     while (n != root && !n->next_sibling) {
@@ -34,7 +35,8 @@ static bool has_quota(const struct data_tree *tree, struct slice path, struct ac
     return limits && acl_permits(rules, data_tree_acl(tree, limits), PERM_READ, ids);
 }
 
-/* Returns whether n's children belong to the export too. */
+/* Adds the znode n to the copy, unless it is a readable ephemeral znode. Returns true if the
+ * children of n should be copied too. */
 static bool copy_znode(struct subtree_copy *copy, const struct data_tree *tree,
                        const struct znode *n, struct slice path, struct acl_rules rules,
                        struct vec ids)
@@ -75,7 +77,8 @@ void subtree_copy_take(struct subtree_copy *copy, const struct data_tree *tree,
         }
         buf_reset(&path);
         znode_append_path(n, &path);
-        /* An unreadable znode costs time too, but the limit must not reveal the size of its data. */
+        /* An unreadable znode counts towards the limits, because it takes time to process too. Its
+         * data is not counted, so that the limit does not reveal the size of that data. */
         struct vec acl = data_tree_acl(tree, n);
         bytes += path.len + slice_size(acl.raw);
         bytes += acl_permits(rules, acl, PERM_READ, ids) ? slice_size(znode_data(n)) : 0;

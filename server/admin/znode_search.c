@@ -6,7 +6,9 @@
 
 #include "common/xalloc.h"
 
-/* A bucket, a znode, an ACL entry and BYTES_PER_UNIT of a name or path each cost one unit. */
+/* The work of one search step is limited to about UNITS_PER_SLICE units. The search counts one unit
+ * for each hash bucket, each znode, each ACL entry, and each BYTES_PER_UNIT bytes of a name or
+ * path. */
 enum { UNITS_PER_SLICE = 4000, BYTES_PER_UNIT = 64 };
 
 struct step {
@@ -48,7 +50,8 @@ void znode_search_free(struct znode_search *s)
     free(s);
 }
 
-/* Whether n is below the root, and the client may list every znode from the root to n's parent. */
+/* Returns true if n is below the root of the search, and the client may list every znode from that
+ * root down to the parent of n. */
 static bool is_listed(struct step *step, const struct znode *n)
 {
     for (const struct znode *up = n->parent; up; up = up->parent) {
@@ -64,7 +67,8 @@ static bool is_listed(struct step *step, const struct znode *n)
     return false;
 }
 
-/* Keeps the smallest paths, so that the result does not depend on the order of the hash table. */
+/* Records a matching path. Only the paths that sort first are kept, so that the result does not
+ * depend on the order of the hash table. */
 static void add_match(struct znode_search *s, const char *path)
 {
     int at = s->path_count;
@@ -98,7 +102,8 @@ static void visit(struct hlink *link, void *arg)
     step->units += 1 + (int64_t)(s->scratch.len / BYTES_PER_UNIT);
 }
 
-/* Walks the hash table instead of the subtree, because that position stays valid when znodes are deleted. */
+/* The search walks the hash table of all znodes instead of the subtree, because a position in the
+ * hash table stays valid when znodes are deleted between steps. */
 bool znode_search_step(struct znode_search *s, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids)
 {
