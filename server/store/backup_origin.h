@@ -3,13 +3,17 @@
 #define SERVER_STORE_BACKUP_ORIGIN_H
 
 /*
- * Tells a restore in place from one on a rebuilt host (D4). Only a directory that holds the backup's database records the epochs
- * that its clients have seen. A new server's directory does not, even if clients have written to it.
+ * Determines whether a backup is being restored into the data directory that it came from, or onto
+ * a rebuilt host (D4). Only a directory that holds the same database as the backup records the
+ * epochs that the clients of that database have seen. The directory of a new server does not record
+ * them, even if clients have written to the new server.
  */
 #include "server/store/backup_tree.h"
 
-/* Whether a snapshot there has the backup's database id or one of its znodes, or the log has its last change. Files that
- * cannot be read prove nothing. */
+/* Returns true if the directories hold the database that the backup was taken from. That is the
+ * case if a snapshot in snapshot_dir has the backup's database id or one of its znodes, or if the
+ * log in log_dir has the backup's latest change. Files that cannot be read do not count as
+ * evidence. */
 bool backup_is_of_directory(const struct backup_tree *backup, const struct fsops *fs,
                             const char *snapshot_dir, const char *log_dir);
 

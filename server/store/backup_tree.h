@@ -3,8 +3,9 @@
 #define SERVER_STORE_BACKUP_TREE_H
 
 /*
- * A snapshot that is to begin a new history: the tree without the sessions of its time, and without their
- * ephemeral znodes, since nobody would ever delete these.
+ * Loads a backup snapshot as the tree from which a restored server will start. The sessions in the
+ * snapshot are dropped. Their ephemeral znodes are dropped too, because nothing would ever delete
+ * those znodes.
  */
 #include "server/store/fsops.h"
 #include "server/store/version_dir.h"
@@ -13,21 +14,25 @@ struct data_tree;
 
 struct backup_tree {
     struct data_tree *tree; /* owned */
-    int64_t zxid;           /* of the snapshot: by its content, by its name, or else the newest of its znodes */
+    /* The zxid of the snapshot. It comes from the file's content, or else from the file's name, or
+     * else from the most recently changed znode. */
+    int64_t zxid;
     size_t session_count;
     int64_t ephemeral_count;
 };
 
-/* Reads file of dir, which may have any name. 0; -EBADMSG: not a whole snapshot, *reason says why, static text; or
- * another -errno. On success free it with backup_tree_fini. */
+/* Reads a snapshot file in dir, which may have any name. Returns 0 on success, and the caller must
+ * then free *out with backup_tree_fini. Returns -EBADMSG if the file is not a complete snapshot,
+ * and sets *reason to static text that explains why. Returns another -errno for other failures. */
 int backup_tree_read(const struct fsops *fs, const char *dir, const struct version_file *file,
                      bool extended_types, struct backup_tree *out, const char **reason);
 void backup_tree_fini(struct backup_tree *backup);
-/* Writes snapshot.<zxid> into dir, durably. 0 or -errno. */
+/* Writes the backup's tree durably to the file snapshot.<zxid> in dir. Returns 0 or -errno. */
 int backup_tree_write(const struct backup_tree *backup, const struct fsops *fs, const char *dir,
                       int64_t zxid);
 
-/* Reads the zxid of a snapshot whose name does not have it. 0 or -errno; *reason is static text, or NULL. */
+/* Finds the zxid of a snapshot by reading the file, for a snapshot whose name does not contain the
+ * zxid. Returns 0 or -errno. Sets *reason to static text that explains a failure, or to NULL. */
 int backup_find_zxid(const struct fsops *fs, const char *dir, const struct version_file *file,
                      int64_t *zxid, const char **reason);
 

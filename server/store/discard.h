@@ -4,9 +4,10 @@
 
 #include "server/store/fsops.h"
 
-/* Replaces a member's history by an empty database (core/zab.h: DISCARD). The old files are kept (replaced.h), and so
- * is acceptedEpoch. A crash leaves the old history, a prefix of it, or the empty one. No log writer may be open.
- * 0 or -errno. */
+/* Replaces the snapshots and logs of an ensemble member with an empty database (the action DISCARD
+ * in core/zab.h). The old files are set aside (replaced.h), and acceptedEpoch stays unchanged. A
+ * crash leaves the old history, a prefix of the old history, or the empty database. The log must
+ * not be open for writing. Returns 0 or -errno. */
 int discard_history(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
 #endif

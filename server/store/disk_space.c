@@ -2,7 +2,8 @@
 #include "server/store/disk_space.h"
 
 enum {
-    /* Three retained snapshots need four logs, which then take half of the disk. */
+    /* A log may grow to a quarter of the free space. Three retained snapshots need four logs, which
+     * together then take half of the disk. */
     FREE_BYTES_PER_LOG_BYTE = 4,
     LOG_BYTES_MIN = 1024 * 1024,
     RESERVE_BYTES_MAX = 256 * 1024 * 1024,
@@ -20,7 +21,8 @@ bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes,
     return space.free_bytes >= (purges ? 3 : 20) * tree_bytes;
 }
 
-/* The reserve holds the next snapshot, a log of the same size, and what is logged meanwhile. */
+/* The disk must keep enough free space for the next snapshot, for a log of the same size, and for
+ * the txns that are logged in the meantime. */
 bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes)
 {
     int64_t quarter = space.total_bytes / 4;

@@ -3,24 +3,30 @@
 #define SERVER_STORE_DISK_SPACE_H
 
 /*
- * When free space, rather than snapCount and autopurge.snapRetainCount, decides about snapshots and purging. Pure.
+ * Decides when a shortage of disk space should trigger a snapshot or a purge of old files, which
+ * snapCount and autopurge.snapRetainCount normally control. This module does no I/O.
  */
 #include "server/store/fsops.h"
 
-/* Whether a snapshot is due because the log since the last one, log_bytes, takes too much of the free space. Never if
- * the snapshot, of about tree_bytes, would not fit or would be larger than that log. */
+/* Returns true if a snapshot is due because the log written since the last snapshot (log_bytes) is
+ * too large for the free space. Never returns true if the new snapshot, whose size is about
+ * tree_bytes, would not fit on the disk or would be larger than that log. */
 bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t log_free_bytes,
                                int64_t snapshot_free_bytes);
 
-/* Whether a snapshot that is not due would leave room for the next one, and for a log of the same size. A server that does not
- * purge never regains the space, so it must leave far more. */
+/* Returns true if an unscheduled snapshot would leave enough room for the next snapshot and for a
+ * log of the same size. A server that does not purge old files never regains the space, so it must
+ * have far more free space. */
 bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes, bool purges);
 
-/* Whether the disk is so full that old snapshots and logs must go. snapshot_bytes: of the newest one. */
+/* Returns true if the disk is so full that old snapshots and logs must be deleted. snapshot_bytes
+ * is the size of the newest snapshot. */
 bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes);
 
-/* Whether space is low and removing history_bytes of old files helps: it ends the shortage, makes room for the next
- * snapshot, or adds half to what is free. Otherwise something else fills the disk, and the history would go in vain. */
+/* Returns true if disk space is low and it would help to delete old snapshots and logs, whose total
+ * size is history_bytes. Deleting them helps if it ends the shortage, makes room for the next
+ * snapshot, or increases the free space by at least half. Otherwise something else is filling the
+ * disk, and the old files would be lost for nothing. */
 bool disk_space_wants_purge(struct fs_space space, int64_t snapshot_bytes, int64_t history_bytes);
 
 #endif

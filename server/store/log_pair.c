@@ -15,7 +15,8 @@ enum { EXPECTED_BYTES_MAX = 8192 };
 static const char id_name[] = "logId";
 static const char expected_name[] = "expectedLog";
 
-/* 0, -ENOENT, -EBADMSG or another -errno. */
+/* Reads the id and the log directory from the file expectedLog in dir. Returns 0, -ENOENT if the
+ * file is missing, -EBADMSG if it is malformed, or another -errno. */
 static int read_expected(const struct fsops *fs, const char *dir, int64_t *id, char **log_dir)
 {
     struct buf content = BUF_EMPTY;
@@ -35,7 +36,7 @@ static int read_expected(const struct fsops *fs, const char *dir, int64_t *id, c
     return rc;
 }
 
-/* 0 or -errno. */
+/* Sets *count to the number of log files in dir. Returns 0 or -errno. */
 static int count_logs(const struct fsops *fs, const char *dir, size_t *count)
 {
     struct version_list logs;
@@ -47,7 +48,10 @@ static int count_logs(const struct fsops *fs, const char *dir, size_t *count)
     return rc;
 }
 
-/* A log that was moved by hand has left its number behind, and one that was never begun is not missed. */
+/* Returns the state when the snapshots expect a log, but log_dir has no logId file. Log files in
+ * log_dir are accepted, because an operator may have moved them there without the logId file. An
+ * empty log_dir is accepted if the previous log directory is a different one and has no log files
+ * either, since no log was ever started. */
 static enum log_pair_state judge_without_id(const struct fsops *fs, const char *log_dir,
                                             const char *expected_dir, size_t log_count)
 {
@@ -58,7 +62,9 @@ static enum log_pair_state judge_without_id(const struct fsops *fs, const char *
     return log_count > 0 || was_empty ? LOG_PAIR_NEW : LOG_PAIR_MISSING;
 }
 
-/* A server has several snapshots if it has logged something between them, or got the last one from a leader. */
+/* Returns the state when the snapshot directory has no expectedLog file. Several snapshots without
+ * any log are suspicious: a server has several snapshots only if it has logged txns between them,
+ * or has received the last snapshot from a leader. */
 static enum log_pair_state judge_without_number(const struct version_list *snapshots,
                                                 size_t log_count)
 {
@@ -111,7 +117,8 @@ int log_pair_write(const struct fsops *fs, const char *snapshot_dir, const char 
         return 0;
     }
     int64_t id = pair->id > 0 ? pair->id : clock_wall_ms();
-    /* The log first: snapshots that expect it make a server refuse to start without it. */
+    /* Write the log's id first, because once expectedLog exists, a server refuses to start without
+     * the log that it names. */
     int rc = number_file_write(fs, log_dir, id_name, id);
     if (rc == 0) {
         char *text = xasprintf("%" PRId64 " %s", id, log_dir);

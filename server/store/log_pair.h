@@ -3,40 +3,48 @@
 #define SERVER_STORE_LOG_PAIR_H
 
 /*
- * Tells whether a transaction log belongs to the snapshots at hand. dataLogDir may be a disk of its own: one
- * that is not mounted, or an old one that has come back; or its line was lost from zoo.cfg. With the snapshots
- * alone a server would start with an old tree, and vote for it. So both directories have one number:
+ * Checks whether a transaction log belongs to the snapshots in the data directory. The two can be
+ * mismatched when dataLogDir is set: its disk may be unmounted, an old disk may have been mounted
+ * in its place, or the dataLogDir line may have been lost from zoo.cfg. With only its snapshots, a
+ * server would start with an outdated tree, and would vote with that tree in elections. To detect
+ * this, both directories store the same id:
  *
- *      dataDir/version-2/expectedLog    "1766322000123 /txns/version-2"    and where its log was last
+ *      dataDir/version-2/expectedLog    "1766322000123 /txns/version-2"    (id, last log directory)
  *      dataLogDir/version-2/logId       "1766322000123"
  *
- * Directories that Apache or an older zkserver has written have none yet: they get one at their first start.
+ * Directories that Apache's server or an older zkserver has written do not have an id yet. They get
+ * one when zkserver first starts on them.
  */
 #include "server/store/fsops.h"
 #include "server/store/version_dir.h"
 
 enum log_pair_state {
     LOG_PAIR_GOOD,
-    LOG_PAIR_NEW,      /* no number yet, and nothing speaks against this log */
-    LOG_PAIR_DOUBTFUL, /* no number yet, and several snapshots without any log */
-    LOG_PAIR_MISSING,  /* there was a log, and here is none */
-    LOG_PAIR_FOREIGN,  /* this is the log of other snapshots */
+    LOG_PAIR_NEW,      /* an id is missing, but nothing suggests that the log is the wrong one */
+    LOG_PAIR_DOUBTFUL, /* there is no id yet, and there are several snapshots but no log */
+    LOG_PAIR_MISSING,  /* the snapshots had a log, but the log directory has none */
+    LOG_PAIR_FOREIGN,  /* the log belongs to other snapshots, because the ids differ */
 };
 
 struct log_pair {
     enum log_pair_state state;
     int64_t id;
-    char *expected_dir; /* where the log was; owned, may be NULL */
+    char *expected_dir; /* owned; the directory that last held the snapshots' log, or NULL */
 };
 
-/* snapshots: those of snapshot_dir. 0 or -errno; on success free what *out owns with log_pair_fini. */
+/* Reads the ids of both directories, and determines whether the log belongs to the snapshots. The
+ * argument snapshots lists the snapshots in snapshot_dir. Returns 0 or -errno. On success, the
+ * caller must free the contents of *out with log_pair_fini. */
 int log_pair_read(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                   const struct version_list *snapshots, struct log_pair *out);
 void log_pair_fini(struct log_pair *pair);
-/* From now on they belong together, durably. Writes only what is not so yet. 0 or -errno. */
+/* Records durably that the log in log_dir belongs to the snapshots in snapshot_dir. Writes nothing
+ * if the files already record that. Returns 0 or -errno. */
 int log_pair_write(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                    const struct log_pair *pair);
-/* The same, whatever log was there: a new one begins behind a snapshot that a leader has sent. */
+/* Gives the two directories a common id, unless snapshot_dir already has an id. This function does
+ * not check the old log, because it is called when a new log begins after a snapshot, such as a
+ * snapshot that a leader has sent. Returns 0 or -errno. */
 int log_pair_begin(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
 #endif

@@ -14,7 +14,8 @@ static bool is_zero(const uint8_t *bytes, size_t len)
     return len == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0);
 }
 
-/* The end of the content, rounded up to a chunk: behind it stand zeros, the room ahead, or nothing. */
+/* Sets *end to the offset at which the file's content ends, rounded up to a multiple of
+ * REWRITE_BYTES. After that offset, the file has at most the zeros of its preallocated space. */
 static int find_content_end(const struct fsops *fs, int fd, uint8_t *chunk, int64_t *end)
 {
     int64_t size;
@@ -45,9 +46,11 @@ static int rewrite_chunks(const struct fsops *fs, int fd, uint8_t *chunk, int64_
     return 0;
 }
 
-/* After a failed fdatasync Linux keeps the pages, counts them as written and never tries again: another
- * fdatasync succeeds, and the power takes them. Written once more they are dirty again. That can only be the
- * last batch: the one before it was durable, and after a failure nothing is added to that file. */
+/* Writes the last batch of log records again, so that its pages become dirty. After a failed
+ * fdatasync, Linux keeps the pages in the cache but marks them clean, and never retries the write.
+ * A second fdatasync then succeeds, although a power failure would still lose the data. Only the
+ * last batch can be affected, because the batch before it was durable, and the server appends
+ * nothing to a file after a failure. */
 static int rewrite_last_batch(const struct fsops *fs, int fd, size_t entry_bytes_max)
 {
     uint8_t *chunk = xmalloc(REWRITE_BYTES);

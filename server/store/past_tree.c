@@ -13,8 +13,10 @@
 #include "server/tree/txn_ops.h"
 
 struct target {
-    int64_t zxid;      /* of a txn; or counter 0, for the time between two epochs */
-    int64_t base_zxid; /* no later snapshot may be used */
+    /* The zxid to replay up to. A zxid whose counter is 0 stands for the time between two
+     * epochs. */
+    int64_t zxid;
+    int64_t base_zxid; /* the replay must start from a snapshot at or before this zxid */
 };
 
 static int fail_too_early(struct replay *r)
@@ -22,9 +24,11 @@ static int fail_too_early(struct replay *r)
     return replay_fail(r, -ERANGE, "that is before the start of the history");
 }
 
-/* ---- from a time to a zxid ------------------------------------------------------------------- */
+/* ---- converting a time to a zxid ------------------------------------------------------------- */
 
-/* Reads up to the first txn after the point, and returns as replay_read. *zxid becomes that of the txn before it. */
+/* Reads the log up to and including the first txn after the point, and sets *zxid to the last txn
+ * read that is not after the point. Returns 1 if a txn follows the point, 0 at the end of the log,
+ * or an error. */
 static int read_until(struct replay *r, struct point at, int64_t *zxid)
 {
     struct txn txn;
@@ -53,7 +57,8 @@ static int find_time(struct replay *r, struct point at, struct target *t)
     }
     replay_seek(r, zxid);
     rc = read_until(r, at, &zxid);
-    /* Apache's server may continue a file after a leader has sent it a snapshot. */
+    /* If the log has a gap, continue reading after the next snapshot. Apache's server may keep
+     * appending to the same log file after a leader has sent it a snapshot. */
     size_t next = 0;
     while (rc == -ENODATA && (next = replay_count_snapshots(r, r->zxid)) < r->snapshots.count) {
         int64_t before_gap = zxid;
@@ -79,7 +84,7 @@ static int find_time(struct replay *r, struct point at, struct target *t)
 static bool has_later_stat(const struct znode *top, int64_t zxid)
 {
     for (const struct znode *n = top; n; n = znode_next_below(top, n)) {
-        /* The zxids of /zookeeper/config are not those of txns. */
+        /* Skip /zookeeper/config, because the zxids in its Stat do not come from txns. */
         if (!n->undigested &&
             (n->stat.czxid > zxid || n->stat.mzxid > zxid || n->stat.pzxid > zxid)) {
             return true;
@@ -90,9 +95,9 @@ static bool has_later_stat(const struct znode *top, int64_t zxid)
 
 struct lookahead {
     const struct data_tree *tree;
-    const char *root; /* the root of the tree is "" */
-    void *created;    /* tsearch(3) tree of the paths created since the point */
-    bool is_applied;  /* the tree already has the effect of a later op */
+    const char *root; /* the path of the subtree, or "" for the whole tree */
+    void *created;    /* a tsearch(3) tree of the paths that were created after the target point */
+    bool is_applied;  /* true if the tree already shows the effect of a later operation */
 };
 
 static int compare_paths(const void *a, const void *b)
@@ -100,7 +105,9 @@ static int compare_paths(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* A delete and a setACL need not leave their zxid in any Stat. */
+/* Checks whether the tree already shows the effect of op, an operation from after the target point.
+ * This check is needed for delete and setACL, because they do not always leave their zxid in a
+ * Stat. */
 static void look_at(void *arg, const struct txn_op *op)
 {
     struct lookahead *l = arg;
@@ -137,7 +144,7 @@ static bool has_later_change(struct replay *r, const char *root)
 
 /* ---- replaying ------------------------------------------------------------------------------- */
 
-/* Applies txns until one is at or after zxid. */
+/* Applies txns from the log until it has applied a txn at or after zxid. */
 static int replay_to(struct replay *r, int64_t zxid)
 {
     int rc = 0;
@@ -168,7 +175,9 @@ static int fail_mismatch(struct replay *r, size_t index)
                        (uint64_t)r->zxid, r->snapshots.files[index].name);
 }
 
-/* Applies the txns after zxid up to the epoch's first digest, if the log has one. Returns as load_from. */
+/* Checks that no txns are missing before the start of an epoch, by applying the txns after zxid up
+ * to the epoch's first digest, if the log has one. Returns 0, UNSUITABLE if the digest does not
+ * match the tree, or an error. */
 static int check_epoch_start(struct replay *r, size_t index, int64_t zxid)
 {
     struct txn txn;
@@ -181,13 +190,15 @@ static int check_epoch_start(struct replay *r, size_t index, int64_t zxid)
     return rc == 0 && r->digest == REPLAY_DIFFERS ? fail_mismatch(r, index) : rc;
 }
 
-/* 0, UNSUITABLE if an older snapshot may do, or an error. */
+/* Loads the snapshot at index, and replays the log up to zxid. Returns 0, UNSUITABLE if the caller
+ * should try an older snapshot, or an error. */
 static int load_from(struct replay *r, size_t index, int64_t zxid, const char *root,
                      struct past_tree *out)
 {
     int rc = replay_load(r, index);
     if (rc != 0) {
-        return rc == -EBADMSG ? UNSUITABLE : rc; /* Apache's server may still be writing it */
+        /* A snapshot that looks damaged may be one that Apache's server is still writing. */
+        return rc == -EBADMSG ? UNSUITABLE : rc;
     }
     rc = replay_to(r, zxid);
     if (rc != 0) {
@@ -214,7 +225,8 @@ static int load_target(struct replay *r, struct target t, const char *root, stru
                              "the log has no such txn: zxid 0x%" PRIx64 " follows 0x%" PRIx64,
                              (uint64_t)r->zxid, (uint64_t)r->previous_zxid);
         } else if (rc == 0 && (out->zxid > t.zxid || replay_awaits_digest(r))) {
-            /* Between two epochs. No txn is missing there if this snapshot leads to both sides. */
+            /* The target lies between two epochs. No txn is missing there if a replay from this
+             * snapshot reaches both the end of the old epoch and the start of the new epoch. */
             int64_t zxid = out->zxid > t.zxid ? r->previous_zxid : t.zxid;
             rc = check_epoch_start(r, i - 1, out->zxid);
             rc = rc != 0 ? rc : load_from(r, i - 1, zxid, root, out);
@@ -226,10 +238,11 @@ static int load_target(struct replay *r, struct target t, const char *root, stru
     return rc == UNSUITABLE ? -ERANGE : rc;
 }
 
-/* ---- a point in a gap ------------------------------------------------------------------------ */
+/* ---- a point in a gap of the log ------------------------------------------------------------- */
 
-/* Whether the point lies between the last txn of a stretch of the log, *end_zxid, and the first one after the snapshot
- * at *index, which a leader has sent. */
+/* Returns true if the point lies in a gap that the log has because a leader sent a snapshot. Sets
+ * *end_zxid to the last txn before the gap, and *index to the leader's snapshot. The gap ends with
+ * the first txn after that snapshot. */
 static bool find_gap(struct replay *r, struct point at, int64_t *end_zxid, size_t *index)
 {
     struct txn txn;
@@ -255,7 +268,8 @@ static bool find_gap(struct replay *r, struct point at, int64_t *end_zxid, size_
     return false;
 }
 
-/* The subtree is known throughout a gap if it is the same on both sides. */
+/* Loads the tree for a point that lies in a gap of the log. This succeeds only if the subtree is
+ * the same before and after the gap, because its state is then known throughout the gap. */
 static int load_across_gap(struct replay *r, struct point at, const char *root,
                            struct past_tree *out)
 {

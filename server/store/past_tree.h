@@ -3,27 +3,31 @@
 #define SERVER_STORE_PAST_TREE_H
 
 /*
- * Rebuilds the tree of a past point from the newest snapshot that allows it.
+ * Rebuilds the tree as it was at a past point, by replaying the log from the newest suitable
+ * snapshot.
  *
- * Apache's snapshots are fuzzy: they may hold changes from after their zxid, and so from after the point. The digest in the
- * log proves that a replayed tree has none. Without digests, the subtree is checked against the later txns instead. If it
- * has such a change, an older snapshot is used.
+ * Apache's snapshots are fuzzy: they may contain changes from after their own zxid, and therefore
+ * from after the requested point. A matching digest in the log proves that the replayed tree has no
+ * such changes. If the log has no digests, this module compares the subtree with the later txns
+ * instead. If the subtree already contains a later change, an older snapshot is used.
  *
- * A history that was set aside may end with txns of the one that replaced it. Its end is then the last state that a
- * digest or a snapshot confirms.
+ * A history that was set aside (replaced.h) may end with txns of the history that replaced it. In
+ * that case, its end is taken to be the last state that a digest or a snapshot confirms.
  *
- * A point in a gap of the log gives the state before the gap if the subtree is the same after it.
+ * If the point lies in a gap of the log, the result is the state before the gap, provided that the
+ * subtree is the same after the gap.
  */
 #include "server/store/replay.h"
 
 struct past_tree {
-    int64_t zxid;    /* of the last txn applied */
-    int64_t time_ms; /* of that txn; 0: unknown, because a snapshot ends with it */
-    bool is_cut_short; /* the files go on, but with txns that do not fit this tree */
+    int64_t zxid;    /* the zxid of the last txn that was applied to the tree */
+    int64_t time_ms; /* the time of the last txn, or 0 (unknown) if no txn followed the snapshot */
+    bool is_cut_short; /* true if the log has further txns, which do not belong to this history */
 };
 
-/* Fills r->tree, of which the subtree at root is exact. POINT_NONE is the end of the log. 0; -ERANGE if the files do not
- * reach the point; or an error of replay.h. r->error describes either. */
+/* Loads r->tree with its state at the point `at`, where POINT_NONE means the end of the log. Only
+ * the subtree at root is guaranteed to be exact. Returns 0, -ERANGE if the files do not cover the
+ * point, or one of the errors listed in replay.h. After a failure, r->error has the message. */
 int past_tree_load(struct replay *r, struct point at, const char *root, struct past_tree *out);
 
 #endif

@@ -53,7 +53,8 @@ static int compare_entries(const void *a, const void *b)
     return (x->zxid > y->zxid) - (x->zxid < y->zxid);
 }
 
-/* The names in dir that begin with prefix. */
+/* Lists the names in dir that begin with prefix, sorted by the hexadecimal zxid that follows the
+ * prefix. */
 static int find_entries(const struct fsops *fs, const char *dir, const char *prefix,
                         struct search *out)
 {
@@ -73,7 +74,7 @@ static void search_fini(struct search *s)
     free(s->entries);
 }
 
-/* All that is in it. */
+/* Deletes all files in dir. */
 static int empty_dir(const struct fsops *fs, const char *dir)
 {
     struct search all;
@@ -87,7 +88,8 @@ static int empty_dir(const struct fsops *fs, const char *dir)
     return rc;
 }
 
-/* The two halves of one history that is set aside; they are equal without a dataLogDir. */
+/* The two directories that hold the snapshots and the logs of a saved history. Without a
+ * dataLogDir, both paths are the same. */
 struct aside {
     char *snapshot_dir; /* owned */
     char *log_dir;      /* owned */
@@ -116,15 +118,18 @@ static int make_half(const struct fsops *fs, const char *dir, int64_t branch_zxi
     return rc != 0 ? rc : number_file_write(fs, dir, time_name, clock_wall_ms());
 }
 
-/* -1: it has a whole history. */
+/* Returns the zxid in the branchAt file of dir. Returns -1 if that file cannot be read, as in a
+ * directory that holds a complete history. */
 static int64_t read_branch(const struct fsops *fs, const char *dir)
 {
     int64_t zxid;
     return number_file_read(fs, dir, branch_name, &zxid) == 0 ? zxid : -1;
 }
 
-/* For a history up to zxid. The directory of an earlier attempt is completed. One with another branch_zxid may have the
- * only copy of other txns, so the new one gets a number. 0 or -errno; call aside_fini in any case. */
+/* Creates the directories in which to save a history that ends at zxid. Reuses the directories of
+ * an earlier attempt. However, an existing directory with a different branch_zxid may hold the only
+ * copy of other txns, so in that case the new name gets a numeric suffix. Returns 0 or -errno. The
+ * caller must call aside_fini even after a failure. */
 static int aside_init(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                       int64_t zxid, int64_t branch_zxid, struct aside *out)
 {
@@ -154,13 +159,13 @@ static int aside_init(const struct fsops *fs, const char *snapshot_dir, const ch
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-/* The files of one kind whose names have a zxid in a range. */
+/* Selects the snapshots or the logs in a directory whose names have a zxid in a given range. */
 struct selection {
     const char *dir;
     enum version_kind kind;
     int64_t from_zxid;
     int64_t until_zxid;
-    int64_t spared_zxid; /* -1: none */
+    int64_t spared_zxid; /* the zxid of a file to exclude, or -1 */
 };
 
 enum file_action { FILE_KEEP, FILE_REMOVE };
@@ -203,7 +208,7 @@ static int copy_file(const struct fsops *fs, const char *from_path, const char *
     return rc;
 }
 
-/* By a hard link, or by a copy where the file system has none. */
+/* Saves a file under a second name as a hard link, or as a copy if a hard link is not possible. */
 static int keep_file(const struct fsops *fs, const char *from, const char *to)
 {
     int rc = fs->link(fs->ctx, from, to);
@@ -224,7 +229,8 @@ static int act_on_file(const struct fsops *fs, const char *dir, const char *name
     return rc;
 }
 
-/* Newest first, durably. to_dir is the directory that changes. */
+/* Saves the selected files in to_dir, or deletes them, starting with the newest file. Then syncs
+ * to_dir, which must be the directory that the action modifies. */
 static int act_on(const struct fsops *fs, struct selection s, enum file_action action,
                   const char *to_dir)
 {
@@ -242,7 +248,8 @@ static int act_on(const struct fsops *fs, struct selection s, enum file_action a
     return rc != 0 ? rc : fs->fsync_dir(fs->ctx, to_dir);
 }
 
-/* Leaves *zxid alone if no file is selected. */
+/* Sets *zxid to the zxid of the newest selected file. Leaves *zxid unchanged if no file is
+ * selected. */
 static int find_newest(const struct fsops *fs, struct selection s, int64_t *zxid)
 {
     struct version_list list;
@@ -259,7 +266,9 @@ static int find_newest(const struct fsops *fs, struct selection s, int64_t *zxid
     return 0;
 }
 
-/* The end of the history, without the leader's snapshot; of a damaged log, the start of its last file. */
+/* Sets *end to the last zxid in the log and the selected snapshots, which exclude a snapshot that
+ * the leader has just sent. If the log is damaged, the first zxid of its last file counts as its
+ * end. */
 static int find_end(const struct fsops *fs, struct selection snapshots, const char *log_dir,
                     size_t entry_bytes_max, int64_t *end)
 {
@@ -292,9 +301,10 @@ int replaced_keep_all(const struct fsops *fs, const char *snapshot_dir, const ch
     return rc;
 }
 
-/* ---- branches -------------------------------------------------------------------------------- */
+/* ---- saving the txns that a leader truncates ------------------------------------------------- */
 
-/* Copies the txns after *zxid, as far as they can be read without a gap, and advances *zxid to the last. */
+/* Copies the txns after *zxid to a new log in to_dir, stopping at a gap or a damaged record.
+ * Advances *zxid to the last txn that was copied. */
 static int copy_txns(const struct fsops *fs, const char *log_dir, const char *to_dir,
                      size_t entry_bytes_max, int64_t *zxid)
 {
@@ -323,12 +333,14 @@ static int copy_txns(const struct fsops *fs, const char *log_dir, const char *to
     return rc;
 }
 
-/* The txns after zxid are copied, because their first file is about to be truncated in place. */
+/* Saves the log after zxid in to_dir. The txns are copied instead of hard-linked, because the file
+ * that holds the first of them is about to be truncated in place. */
 static int keep_log_after(const struct fsops *fs, const char *log_dir, int64_t zxid,
                           size_t entry_bytes_max, const char *to_dir)
 {
     struct selection later = { to_dir, VERSION_LOG, zxid + 1, INT64_MAX, -1 };
-    int rc = act_on(fs, later, FILE_REMOVE, to_dir); /* of an earlier attempt */
+    /* Remove any logs that an earlier attempt has left in to_dir. */
+    int rc = act_on(fs, later, FILE_REMOVE, to_dir);
     rc = rc != 0 ? rc : copy_txns(fs, log_dir, to_dir, entry_bytes_max, &zxid);
     later.dir = log_dir;
     later.from_zxid = zxid + 1;
@@ -361,9 +373,10 @@ int replaced_keep_branch(const struct fsops *fs, const char *snapshot_dir, const
     return rc;
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- deleting saved histories ---------------------------------------------------------------- */
 
-/* Whether it has had its time. One without a time was not finished. */
+/* Returns true if the saved history in dir is more than a week old. Also returns true if its
+ * replacedAt file cannot be read, which means that the directory was never completed. */
 static bool is_old(const struct fsops *fs, const char *dir)
 {
     int64_t since_ms;
@@ -371,7 +384,8 @@ static bool is_old(const struct fsops *fs, const char *dir)
            clock_wall_ms() - since_ms > KEPT_MS;
 }
 
-/* later_count: of the directories that went further. */
+/* A callback for each directory that holds a saved history. later_count is the number of such
+ * directories that follow dir in zxid order. */
 typedef int kept_fn(const struct fsops *fs, const char *dir, size_t later_count);
 
 static int purge_one(const struct fsops *fs, const char *dir, size_t later_count)
@@ -412,7 +426,8 @@ static int for_each_beside(const struct fsops *fs, const char *dir, kept_fn *fn)
     search_fini(&found);
     free(stem);
     free(parent);
-    return rc == -ENOENT ? 0 : rc; /* somebody else is removing them */
+    /* ENOENT means that something else is deleting these directories at the same time. */
+    return rc == -ENOENT ? 0 : rc;
 }
 
 static int for_each_kept(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,

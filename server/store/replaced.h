@@ -3,30 +3,41 @@
 #define SERVER_STORE_REPLACED_H
 
 /*
- * Keeps what a leader takes off this server's disk. As a rule that was never committed; but where an ensemble was
- * led by members that had lost their disks, it may be the only copy of what clients were promised:
+ * Keeps the snapshots and txns that this server has to discard when it adopts a leader's history.
+ * Normally the discarded txns were never committed. But if members that had lost their disks have
+ * led the ensemble, these files may be the only copy of writes that were acknowledged to clients.
+ * The files are kept in a separate directory:
  *
- *      version-2                       what the leader has sent
- *      version-2.replaced-10000002a    what was there, up to that zxid; replacedAt in it has the time in ms
+ *      version-2                       the history that the leader has sent
+ *      version-2.replaced-10000002a    the previous history, which ended at that zxid
  *
- * Each has a snapshot and the log from there on, so `zkserver export` needs nothing else. With a dataLogDir the logs are
- * in a directory of the same name there. On a volume it is inside version-2 (volume.h). It stays for a week. Of more
- * than five those go that went least far.
+ * The file replacedAt in such a directory records when the history was replaced, in milliseconds.
+ * Each directory has a snapshot and the log that follows it, so `zkserver export` needs no other
+ * files. With a dataLogDir, the logs go to a directory of the same name in dataLogDir. If version-2
+ * is a mount point or a symbolic link, the directory is inside version-2 (volume.h).
+ *
+ * A directory is kept for a week. If there are more than five, those with the lowest zxids are
+ * deleted.
  */
 #include <stdint.h>
 
 #include "server/store/fsops.h"
 
-/* Keeps the history after zxid, durably, before the caller removes it; nothing if there is none. The snapshot and logs
- * that lead to zxid become hard links, and branchAt records zxid. 0 or -errno; may be repeated. */
+/* Durably saves the history after zxid, which the caller is about to remove. Does nothing if the
+ * history does not go beyond zxid. The snapshot and the logs that lead up to zxid are saved as hard
+ * links, and the file branchAt records zxid. Returns 0 or -errno. It is safe to repeat the call. */
 int replaced_keep_branch(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                          int64_t zxid, size_t entry_bytes_max);
-/* Likewise keeps all logs and snapshots, except the snapshot of spared_zxid, which is the new history's. */
+/* Durably saves all logs and snapshots, which the caller is about to remove. Skips the snapshot of
+ * spared_zxid, because it belongs to the new history. Returns 0 or -errno. */
 int replaced_keep_all(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                       int64_t spared_zxid);
-/* Removes those that have had their time. 0 or -errno. */
+/* Deletes the version-2.replaced-* directories that are older than a week, and all but the five
+ * with the highest zxids. Returns 0 or -errno. */
 int replaced_purge(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
-/* For a disk that is low on space: removes the files that lead to each branchAt. The txns after it stay. 0 or -errno. */
+/* Frees space on a nearly full disk. In each saved history that has a branchAt file, deletes the
+ * snapshots and logs that lead up to the zxid in that file, and keeps the txns after that zxid.
+ * Returns 0 or -errno. */
 int replaced_release_bases(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
 #endif

@@ -22,7 +22,8 @@ int replay_fail(struct replay *r, int rc, const char *fmt, ...)
     return rc;
 }
 
-/* Snapshots from the branch on are of the history that replaced it. */
+/* Sets r->branch_zxid to the first zxid of the truncated txns in dir. Drops the snapshots at or
+ * after that zxid from the list, because they belong to the history that replaced those txns. */
 static int find_branch(struct replay *r, const char *dir)
 {
     struct version_list logs;
@@ -94,7 +95,9 @@ int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid)
     return rc;
 }
 
-/* The stored cversion counts the creations of children. */
+/* Returns the number of deleted children of n, plus a hash of its czxid if n existed before the
+ * gap. The stored cversion counts how many children were created, so subtracting the current
+ * children gives the number of deletions. */
 static uint64_t sum_own_deletions(const struct znode *n, int64_t gap_zxid)
 {
     uint64_t count = (uint32_t)n->stat.cversion - (uint32_t)n->num_children;
@@ -112,7 +115,8 @@ static const struct znode *find_nearest(const struct data_tree *tree, const char
     return n ? n : tree->root;
 }
 
-/* Where the subtree's root is missing or new, only its ancestors show whether an earlier one was deleted. */
+/* If the subtree's root is missing, or was created after gap_zxid, the checksum also covers its
+ * ancestors, because only they show whether an earlier root was deleted. */
 uint64_t replay_sum_deletions(const struct replay *r, const char *path, int64_t gap_zxid)
 {
     const struct znode *top = data_tree_find(r->tree, slice_of_str(path));
@@ -253,8 +257,10 @@ int replay_read(struct replay *r, struct txn *txn)
 {
     struct txnlog_entry entry = { 0 };
     int rc = read_entry(r, &entry);
-    /* Txns that a server appends while the end of the log is read look like valid txns after damage. Real damage is still
-     * there at the next attempt. What was logged after this replay began is not needed. */
+    /* If a running server appends txns while the replay reads the end of the log, the log can look
+     * damaged, with valid txns after the damage. Real damage persists, so the read is retried. No
+     * retry is needed if the last txn was logged after this replay began, because later txns are
+     * not needed. */
     if (rc == -EBADMSG && r->time_ms > r->options.now_ms) {
         return 0;
     }

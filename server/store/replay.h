@@ -3,12 +3,15 @@
 #define SERVER_STORE_REPLAY_H
 
 /*
- * Replays the log from any snapshot of a data directory, one txn at a time. Unlike recovery it takes no lock and writes
- * nothing, so a server, also Apache's, may be running.
+ * Replays the transaction log from any snapshot of a data directory, one txn at a time. Unlike
+ * recovery, a replay takes no lock and writes nothing, so zkserver or Apache's server may be
+ * running on the directory.
  *
- *      replay_load(snapshot)   then for each txn:   replay_read   data_tree_apply   replay_check
+ * Call replay_load to load a snapshot. Then, for each txn, call replay_read, data_tree_apply and
+ * replay_check.
  *
- * Errors are -ENODATA for a gap, -EBADMSG for a damaged file, or another -errno; `error` describes them. One thread.
+ * The functions return -ENODATA for a gap in the log, -EBADMSG for a damaged file, or another
+ * -errno, and store a message in the field `error`. A replay is not thread-safe.
  */
 #include "server/store/snapshot_reader.h"
 #include "server/store/txnlog_reader.h"
@@ -16,91 +19,110 @@
 
 struct replay_files {
     char *snapshot_dir;
-    char *log_dir;                     /* NULL with a backup */
-    const struct version_file *backup; /* NULL, or the only file of snapshot_dir to be read */
-    /* NULL, or a directory with txns that were cut off the log (replaced.h). They take the place of all later ones. */
+    char *log_dir;                     /* NULL if the source is a single backup snapshot */
+    const struct version_file *backup; /* if not NULL, the only file in snapshot_dir to read */
+    /* If not NULL, a directory with txns that were truncated from the log (replaced.h). From the
+     * first of these txns on, the replay reads this directory instead of log_dir. */
     char *branch_dir;
-    bool is_set_aside;      /* version-2.replaced-* or version-2.before-* */
-    size_t frame_bytes_max; /* jute.maxbuffer */
-    bool ignores_digests;   /* digest.enabled=false */
+    bool is_set_aside;      /* true for a directory version-2.replaced-* or version-2.before-* */
+    size_t frame_bytes_max; /* the value of jute.maxbuffer */
+    bool ignores_digests;   /* true if the configuration has digest.enabled=false */
 };
 
 struct replay_options {
     const struct fsops *fs;
     struct replay_files files; /* borrowed until replay_fini */
     struct data_tree_config tree;
-    int64_t now_ms; /* wall clock */
+    int64_t now_ms; /* the current wall-clock time */
 };
 
-/* A place in the history: just after a txn. */
+/* A point in the history, given as a zxid or a time. A txn with exactly that zxid or time counts as
+ * before the point. */
 struct point {
     enum { POINT_NONE, POINT_ZXID, POINT_TIME } kind;
-    int64_t value; /* a zxid, or wall-clock ms */
+    int64_t value; /* a zxid, or a wall-clock time in milliseconds */
 };
 
-/* Whether the txn is later than the point. False for POINT_NONE. */
+/* Returns true if the txn with this header is later than the point. Always returns false for
+ * POINT_NONE. */
 static inline bool point_precedes(struct point p, const struct txn_header *hdr)
 {
     return p.kind != POINT_NONE && p.value < (p.kind == POINT_ZXID ? hdr->zxid : hdr->time_ms);
 }
 
 enum replay_digest {
-    REPLAY_UNVERIFIED, /* no txn since the snapshot had a digest */
-    REPLAY_DIFFERS,    /* the snapshot is fuzzy and holds later changes, or txns are missing */
-    REPLAY_AGREES,     /* the tree is the one that the leader had */
+    REPLAY_UNVERIFIED, /* no txn since the snapshot has had a digest to compare */
+    /* The digests differ, because txns are missing or the snapshot is fuzzy (it contains later
+     * changes). */
+    REPLAY_DIFFERS,
+    REPLAY_AGREES, /* the digests match, so the tree is the same as the leader's was */
 };
 
 struct replay {
     struct replay_options options;
-    const char *log_dir;           /* for messages */
-    int64_t branch_zxid;           /* the first txn of branch_dir; INT64_MAX without one */
-    struct version_list snapshots; /* at least one */
+    const char *log_dir; /* the directory to name in error messages */
+    int64_t branch_zxid; /* the first zxid in branch_dir, or INT64_MAX without a branch_dir */
+    struct version_list snapshots; /* the available snapshots; never empty */
     struct data_tree *tree;
-    struct snapshot_info info; /* of the loaded snapshot */
+    struct snapshot_info info; /* describes the snapshot that was loaded last */
     enum replay_digest digest;
-    int64_t agreed_zxid; /* the latest txn whose digest has agreed, since replay_init; 0: none */
+    int64_t agreed_zxid; /* the highest zxid whose digest has matched since replay_init, or 0 */
     struct txnlog_reader *reader;
-    int64_t zxid;           /* of the last txn read; at first, where reading starts */
-    int64_t time_ms;        /* of that txn; 0: none was read */
-    int64_t previous_zxid;  /* zxid before that txn */
-    int64_t epoch_end_zxid; /* of the last epoch, while only failed writes have followed; else -1 */
+    int64_t zxid;    /* the zxid of the last txn read, or the zxid after which reading starts */
+    int64_t time_ms; /* the time of the last txn read, or 0 if none has been read */
+    int64_t previous_zxid; /* the zxid that precedes the last txn read */
+    /* The last zxid of the previous epoch, as long as the new epoch has had only failed writes.
+     * Otherwise -1. */
+    int64_t epoch_end_zxid;
     char *error;
 };
 
-/* Call replay_fini also after a failure. */
+/* Prepares a replay and lists the snapshots. The caller must call replay_fini even if this function
+ * fails. */
 int replay_init(struct replay *r, const struct replay_options *options);
 void replay_fini(struct replay *r);
-/* Sets r->error, and returns rc. The arguments may refer to the old error. */
+/* Formats a message into r->error, and returns rc. The arguments may refer to the previous
+ * r->error. */
 int replay_fail(struct replay *r, int rc, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Returns the number of snapshots at or before zxid, which is the index of the first later one. */
+/* Returns the number of snapshots at or before zxid, which is also the index of the first snapshot
+ * after zxid. */
 size_t replay_count_snapshots(const struct replay *r, int64_t zxid);
-/* Returns the index of the oldest snapshot that the log continues, or else of the newest. *time_ms is that of the next txn,
- * or 0. Moves the reading position. */
+/* Returns the index of the oldest snapshot from which the log continues without a gap, or the index
+ * of the newest snapshot if there is no such snapshot. Sets *time_ms to the time of the first txn
+ * after the snapshot, or to 0. This function moves the read position. */
 size_t replay_find_oldest(struct replay *r, int64_t *time_ms);
 
-/* As txnlog_find_file_at, for these files. */
+/* Sets *zxid to the first txn of the newest log file that begins at or before wall_ms, or to -1 if
+ * there is no such file. Searches branch_dir first, and then log_dir. Returns 0 or -errno. */
 int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid);
 
-/* Returns a checksum of the Stats of the subtree at path; without one, of the deletions that would show that there was
- * one. Every change in the subtree alters a Stat for good, so equal sums on both sides of a gap prove that the missing
- * txns did not touch it. */
+/* Returns a checksum of the Stats in the subtree at path. If the subtree does not exist, the
+ * checksum covers the ancestor's count of deleted children instead, which would reveal that the
+ * subtree had existed in between. Every change in the subtree alters a Stat permanently, so equal
+ * checksums before and after a gap in the log prove that the missing txns did not touch the
+ * subtree. */
 uint64_t replay_sum_subtree(const struct replay *r, const char *path);
-/* Returns a checksum that only a deletion in the subtree alters. gap_zxid is the last txn before the gap, on both sides
- * of it. */
+/* Returns a checksum that changes only when a znode in the subtree at path is deleted. To compare
+ * the trees before and after a gap in the log, pass the last zxid before the gap as gap_zxid in
+ * both calls. */
 uint64_t replay_sum_deletions(const struct replay *r, const char *path, int64_t gap_zxid);
 
-/* Fills the tree from a snapshot; reading continues after it. */
+/* Loads the tree from the snapshot at index, and moves the read position to just after that
+ * snapshot. */
 int replay_load(struct replay *r, size_t index);
-/* Reading continues after zxid, whatever the tree holds. */
+/* Moves the read position to just after zxid, without changing the tree. */
 void replay_seek(struct replay *r, int64_t zxid);
-/* 1: *txn is valid until the next call; 0: the end of the log; or an error. */
+/* Reads the next txn. Returns 1 on success, 0 at the end of the log, or a negative error. *txn
+ * stays valid until the next call. */
 int replay_read(struct replay *r, struct txn *txn);
-/* After the txn was applied: updates r->digest, and finds a gap at the start of an epoch, where zxids do not show it. */
+/* Checks the tree after the caller has applied txn to it, and updates r->digest. Also detects a gap
+ * in the log at the start of an epoch, where the zxids alone do not reveal a gap. Returns 0, or
+ * -ENODATA for a gap. */
 int replay_check(struct replay *r, const struct txn *txn);
-/* Whether only later txns can show a gap before this one: it is among the failed writes, which have no digest, at the start
- * of an epoch. */
+/* Returns true if the current epoch has had only failed writes so far. Failed writes have no
+ * digest, so only a later txn can reveal whether the log has a gap before this epoch. */
 static inline bool replay_awaits_digest(const struct replay *r)
 {
     return r->epoch_end_zxid >= 0;

@@ -3,22 +3,26 @@
 #define SERVER_STORE_TXNLOG_REPEAT_H
 
 /*
- * Finds the earlier record that a log record repeats byte for byte (L12). An Apache follower whose synchronisation fails logs the
- * same txns again at its next attempt (ZOOKEEPER-4394): 1 2 3 4 5 6 3 4 5 6 7. Of a failed multi only the header must be equal,
- * because Apache's leader changes the types of its steps when it applies it.
+ * Detects whether a log record repeats an earlier record of a log file byte for byte (L12). When
+ * the synchronisation of an Apache follower fails, the follower logs the same txns again at its
+ * next attempt (ZOOKEEPER-4394), which gives a sequence such as 1 2 3 4 5 6 3 4 5 6 7. For a failed
+ * multi, only the txn headers must be equal, because Apache's leader changes the types of the
+ * multi's operations when it applies the multi.
  *
- * The search continues behind its last match, so a run of repeats costs one pass over the file. One thread.
+ * Each search continues after the previous match, so a series of repeated records costs only one
+ * pass over the file. This module is not thread-safe.
  */
 #include "server/store/txnlog_file.h"
 
-/* All zero before the first search. */
+/* The state that is kept between searches. Initialise it to zero before the first search. */
 struct txnlog_repeat {
-    char *path; /* owned; of file. NULL: none is open */
+    char *path; /* owned; the path of the open log file, or NULL if no file is open */
     struct txnlog_file file;
-    int64_t offset; /* behind the last match */
+    int64_t offset; /* the file offset just after the last matching record */
 };
 
-/* Whether the log file at path has a record before the offset end that equals record. 1, 0 or -errno. */
+/* Searches the log file at path, before the offset `end`, for a record that equals `record`.
+ * Returns 1 if there is such a record, 0 if there is none, or -errno. */
 int txnlog_repeat_find(struct txnlog_repeat *r, const struct fsops *fs, const char *path,
                        int64_t end, const struct txnlog_record *record);
 void txnlog_repeat_fini(struct txnlog_repeat *r);

@@ -9,7 +9,8 @@
 #include "server/store/txnlog_file.h"
 #include "server/store/version_dir.h"
 
-/* 1; 0 if the file does not begin with a valid txn, or was purged meanwhile; -errno. */
+/* Reads the header of the first txn in a log file. Returns 1 on success, 0 if the file does not
+ * begin with a valid txn or has been purged in the meantime, or -errno. */
 static int read_first(const struct fsops *fs, const char *dir, const char *name,
                       struct txn_header *hdr)
 {

@@ -17,7 +17,7 @@ char *volume_aside_path(const struct fsops *fs, const char *dir, const char *suf
 
 struct file_names {
     const char *dir;
-    struct buf names; /* each ends with a NUL */
+    struct buf names; /* the file names, each terminated by a NUL byte */
 };
 
 static void add_file(void *arg, const char *name)

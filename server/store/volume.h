@@ -3,23 +3,28 @@
 #define SERVER_STORE_VOLUME_H
 
 /*
- * A version-2 that is a mount point or a symbolic link (fsops.is_volume). It cannot be renamed, and its parent may be
- * another file system or read-only. So old data are kept inside it, and its content is replaced file by file. That is
- * not atomic: a marker file exists meanwhile, and no server starts on a directory that has one.
+ * Handles a version-2 directory that is a mount point or a symbolic link, which this code calls a
+ * volume (fsops.is_volume). A volume cannot be renamed, and its parent directory may be read-only
+ * or on another file system. Old data is therefore kept inside the volume, and the volume's content
+ * is replaced file by file. Because that is not atomic, a marker file exists during the
+ * replacement, and a server refuses to start on a directory that has the marker.
  */
 #include "server/store/fsops.h"
 
-/* Where old data of dir are kept: "dir.SUFFIX", or "dir/version-2.SUFFIX" on a volume. The caller frees it. */
+/* Returns the path at which old data from dir is kept: "dir.SUFFIX", or "dir/version-2.SUFFIX" if
+ * dir is a mount point or a symbolic link. The caller frees the path. */
 char *volume_aside_path(const struct fsops *fs, const char *dir, const char *suffix);
 
-/* Whether dir holds a file, not counting subdirectories such as lost+found. Reads the real file system. */
+/* Returns true if dir contains a file, or cannot be listed. Subdirectories such as lost+found do
+ * not count. This function always reads the real file system. */
 bool volume_has_files(const char *dir);
 
-/* Moves the files of dir to old_dir, then those of new_dir to dir, durably. Subdirectories stay. Works on the real
- * file system. 0 or -errno; after a failure the marker may remain. */
+/* Durably moves the files in dir to old_dir, and then the files in new_dir to dir. Subdirectories
+ * are not moved. This function always works on the real file system. Returns 0 or -errno. After a
+ * failure, the marker file that keeps a server from starting may remain in dir. */
 int volume_replace(const char *dir, const char *new_dir, const char *old_dir);
 
-/* Whether a volume_replace of dir was interrupted. */
+/* Returns true if a call of volume_replace on dir was interrupted. */
 bool volume_is_incomplete(const struct fsops *fs, const char *dir);
 
 #endif
