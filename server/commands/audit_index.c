@@ -11,7 +11,8 @@
 
 enum field { SESSION, USER, IP, ZNODE, ZXID, FIELD_COUNT };
 
-/* Values have no tabs: the server escapes them. */
+/* Splits an audit line into its key=value fields at the tabs. A value never contains a tab, because
+ * the server escapes tabs. */
 static void split_fields(char *text, const char *values[FIELD_COUNT])
 {
     static const char *const keys[] = { "session=", "user=", "ip=", "znode=", "zxid=" };
@@ -26,7 +27,8 @@ static void split_fields(char *text, const char *values[FIELD_COUNT])
 
 static void add_line(struct htable *index, char *line, const char *root)
 {
-    const char *v[FIELD_COUNT] = { [ZNODE] = root }; /* a reconfig names none */
+    /* The znode defaults to root, because the audit line of a reconfig does not name a znode. */
+    const char *v[FIELD_COUNT] = { [ZNODE] = root };
     char *fields = strstr(line, " audit session=");
     if (!fields) {
         return;

@@ -2,7 +2,8 @@
 #ifndef SERVER_COMMANDS_AUDIT_INDEX_H
 #define SERVER_COMMANDS_AUDIT_INDEX_H
 
-/* The identities in the audit lines of server logs (server/admin/audit.h), by zxid. Other lines are skipped. */
+/* Reads the audit lines in server logs (server/admin/audit.h), and builds an index that gives the
+ * user and the IP address of each write by its zxid. All other lines of the logs are skipped. */
 #include <stdio.h>
 
 #include "common/htable.h"
@@ -11,13 +12,15 @@ struct audit_identity {
     struct hlink by_zxid;
     int64_t zxid;
     int64_t session_id;
-    const char *ip; /* points into user */
+    const char *ip; /* points into the storage of user[], after the user's name */
     char user[];
 };
 
-/* Adds the clients' writes at or below root, which is "" for the whole tree. 0 or -errno. */
+/* Reads a server log, and adds the clients' writes at or below the path root to the index. Pass ""
+ * as root for the whole tree. Returns 0 or -errno. */
 int audit_index_read(struct htable *index, FILE *log, const char *root);
-/* NULL if no line has both: after a restore, a zxid alone may recur. */
+/* Returns the identity from the audit line that has this zxid and this session id, or NULL if there
+ * is no such line. The zxid alone is not enough, because a zxid may be reused after a restore. */
 const struct audit_identity *audit_index_find(const struct htable *index, int64_t zxid,
                                               int64_t session_id);
 void audit_index_fini(struct htable *index);

@@ -11,7 +11,8 @@
 #include "common/xalloc.h"
 #include "server/tree/acl.h"
 
-/* A larger change is shown as one block of removed lines and one of added lines. */
+/* The largest table that the line-by-line diff may allocate, in cells. A change that needs more is
+ * shown as one block of removed lines and one block of added lines. */
 enum { DIFF_CELLS_MAX = 1 << 20 };
 
 static const char *const operations[] = {
@@ -21,7 +22,8 @@ static const char *const operations[] = {
     [TXN_OP_SET_ACL] = "setAcl",
 };
 
-/* What distinguishes the op from a client's plain create, delete or setData; NULL if nothing does. */
+/* Returns a word that says how the txn differs from a client's plain create, delete or setData,
+ * such as "ephemeral". Returns NULL for a plain operation. */
 static const char *detail_of(const struct txn *txn)
 {
     switch (txn->hdr.type) {
@@ -48,7 +50,7 @@ static bool is_printable(int32_t c)
     return c == '\t' || (c >= 0x20 && c < 0x7f) || c > 0x9f;
 }
 
-/* Other bytes become \xNN. */
+/* Appends s to out, and replaces each byte that is not part of a printable character with \xNN. */
 static void put_printable(struct buf *out, struct slice s, bool is_json)
 {
     for (const uint8_t *at = s.data; s.len > 0 && at < s.data + s.len;) {
@@ -78,7 +80,7 @@ static bool is_text(struct slice s)
 }
 
 struct lines {
-    struct slice *at; /* each with its line end, if it has one */
+    struct slice *at; /* the lines, each including its newline if it has one */
     size_t count;
 };
 
@@ -106,7 +108,8 @@ static void put_line(struct buf *out, char sign, struct slice line)
     buf_append_str(out, "\n");
 }
 
-/* Prints the lines that are not in a longest common subsequence. */
+/* Appends a diff of the lines a and b to out. The diff consists of the lines that are not in a
+ * longest common subsequence of a and b. */
 static void put_changed_lines(struct buf *out, const struct slice *a, size_t n,
                               const struct slice *b, size_t m)
 {

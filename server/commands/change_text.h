@@ -2,15 +2,17 @@
 #ifndef SERVER_COMMANDS_CHANGE_TEXT_H
 #define SERVER_COMMANDS_CHANGE_TEXT_H
 
-/* Formats one change of `zkserver history`, as zkserver-tools(8) describes. No byte of a client can control a terminal or
- * begin a line of the output. Pure. */
+/* Formats one change for the output of `zkserver history`, as zkserver-tools(8) describes. Data
+ * from clients is escaped, so that it cannot control a terminal or forge a line of the output. This
+ * module does no I/O. */
 #include "server/commands/audit_index.h"
 #include "server/tree/txn_ops.h"
 
 struct change {
     const struct txn_op *op;
-    const struct slice *old_data;          /* setData, delete; NULL: unknown */
-    const struct audit_identity *identity; /* NULL: unknown */
+    /* The data before a setData or delete, or NULL if it is unknown. */
+    const struct slice *old_data;
+    const struct audit_identity *identity; /* the client that made the change, or NULL if unknown */
 };
 
 void change_put_text(struct buf *out, const struct change *c);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkserver close-session: ends one client session, as its expiry would. */
+/* Implements `zkserver close-session`, which ends one client session as if the session had
+ * expired. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,7 +23,8 @@ static const char program_doc[] =
     "its client is told that the session has expired. SESSION-ID is hexadecimal with 0x, as `stat' "
     "and `cons' print it, or decimal.";
 
-/* Java prints the ids of servers 128 and up as negative numbers, which strtoull wraps around. */
+/* Parses a session id in decimal, or in hexadecimal with 0x. Java prints the session ids of servers
+ * 128 and above as negative numbers, which strtoull wraps around to the right value. */
 static bool parse_id(const char *text, uint64_t *id)
 {
     char *end;
@@ -40,7 +42,7 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (options->has_id) {
-            return ARGP_ERR_UNKNOWN; /* the configuration */
+            return ARGP_ERR_UNKNOWN; /* the child parser handles the argument ZOO.CFG */
         }
         options->has_id = true;
         if (!parse_id(arg, &options->id)) {

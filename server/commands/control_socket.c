@@ -49,7 +49,8 @@ static int connect_to(const struct sockaddr_un *address)
         return -errno;
     }
     if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0) {
-        int err = errno == ECONNREFUSED ? -ENOENT : -errno; /* left by a server that was killed */
+        /* ECONNREFUSED means that a server was killed and has left its socket file behind. */
+        int err = errno == ECONNREFUSED ? -ENOENT : -errno;
         close(fd);
         return err;
     }
@@ -103,7 +104,7 @@ int control_socket_receive(int fd, int timeout_ms, char text[CONTROL_LINE_BYTES_
     if (ready <= 0) {
         return ready == 0 ? -ETIMEDOUT : -errno;
     }
-    /* The server writes its reply with one send. */
+    /* A single recv is enough, because the server writes its whole reply with one send. */
     char line[CONTROL_LINE_BYTES_MAX];
     ssize_t len = recv(fd, line, sizeof(line), 0);
     if (len <= 0) {

@@ -3,16 +3,22 @@
 #define SERVER_COMMANDS_CONTROL_SOCKET_H
 
 /*
- * The Unix socket through which local commands reach their server: dataDir/zkserver.sock, or version-2/zkserver.sock
- * if only that directory is writable. Only the server's user and root may use it. A connection carries one request
- * line and one reply line, "ok TEXT" or "error TEXT":
+ * Local zkserver commands reach their running server through a Unix socket, the control socket. Its
+ * path is dataDir/zkserver.sock, or version-2/zkserver.sock if only that directory is writable.
+ * Only the server's user and root may use the socket. Each connection carries one request line and
+ * one reply line, which is "ok TEXT" or "error TEXT":
  *
- *      status                  ok MODE
- *      snapshot                ok ZXID END     snapshot.ZXID is durable; a complete backup needs the log up to END
- *      close-session ID        ok closed
+ *      request             reply
+ *      status              ok MODE
+ *      snapshot            ok ZXID END
+ *      close-session ID    ok closed
  *
- * Numbers are hexadecimal. Apache's server and older releases have no socket. Here are its address and the
- * client; the server's end is server/runtime/admin/control_port.c.
+ * The reply to `snapshot` means that snapshot.ZXID is durable, and that a complete backup also
+ * needs the log up to END. All numbers are hexadecimal. Apache's server and older releases of
+ * zkserver do not have the socket.
+ *
+ * This module provides the socket's address and the client side. The server side is in
+ * server/runtime/admin/control_port.c.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,22 +28,27 @@
 enum { CONTROL_LINE_BYTES_MAX = 256, CONTROL_SOCKET_PLACES = 2 };
 
 struct control_address {
-    char *path;            /* owned */
-    struct sockaddr_un un; /* path, or an alias through dir_fd if path is too long */
-    int dir_fd;            /* -1: not needed */
+    char *path; /* owned */
+    /* The socket's path, or an alias through dir_fd if the path is too long. */
+    struct sockaddr_un un;
+    int dir_fd; /* the socket's directory if the alias is used, or else -1 */
 };
 
-/* place: from 0 to CONTROL_SOCKET_PLACES - 1, in order of preference. 0 or -errno; call control_address_fini in
- * either case. */
+/* Builds the address of the control socket for data_dir. The argument place selects one of the
+ * socket's possible locations, from 0 (preferred) to CONTROL_SOCKET_PLACES - 1. Returns 0 or
+ * -errno. The caller must call control_address_fini even after a failure. */
 int control_address_init(struct control_address *a, const char *data_dir, int place);
 void control_address_fini(struct control_address *a);
 
-/* Connects and sends a request. Returns the descriptor, or -errno: -ENOENT if no server listens. */
+/* Connects to the control socket and sends a request. Returns the connected descriptor, -ENOENT if
+ * no server is listening, or another -errno. */
 int control_socket_send(const char *data_dir, const char *request);
-/* Waits for the reply, and copies its TEXT. timeout_ms < 0: no limit. Returns 0 for "ok"; -EREMOTEIO for "error";
- * -ETIMEDOUT, after which it may be called again; or another -errno. */
+/* Waits for the server's reply, and copies the text after "ok" or "error" into text. A negative
+ * timeout_ms waits indefinitely. Returns 0 for "ok", -EREMOTEIO for "error", -ETIMEDOUT on a
+ * timeout, or another -errno. After a timeout, the caller may call this function again. */
 int control_socket_receive(int fd, int timeout_ms, char text[CONTROL_LINE_BYTES_MAX]);
-/* Returns the process that listens at the socket; 0 if it is in another PID namespace; or -errno. */
+/* Returns the pid of the process that listens on the control socket, 0 if that process is in
+ * another PID namespace, or -errno. */
 pid_t control_socket_listener(const char *data_dir);
 
 #endif

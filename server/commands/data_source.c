@@ -44,7 +44,8 @@ static bool has_prefix(const char *name, const char *prefix)
 
 /* ---- directories ----------------------------------------------------------------------------- */
 
-/* dir itself, unless it is a dataDir. */
+/* Returns a newly allocated path: dir itself if it holds snapshots or logs and has no subdirectory
+ * version-2, and otherwise dir/version-2. */
 static char *find_version_dir(const char *dir)
 {
     char *inner = fs_join(dir, "version-2");
@@ -55,7 +56,8 @@ static char *find_version_dir(const char *dir)
     return inner;
 }
 
-/* Where the server that wrote these snapshots last had their log; NULL if that is beside them, or unknown. */
+/* Returns the directory in which the server that wrote these snapshots last kept its transaction
+ * log. Returns NULL if the log is in snapshot_dir itself, or if its location is unknown. */
 static char *find_paired_log(const char *snapshot_dir)
 {
     const struct version_list none = { 0 };
@@ -72,7 +74,9 @@ static char *find_paired_log(const char *snapshot_dir)
     return found;
 }
 
-/* The version-2 that dir was set aside from; NULL if it was not. *suffix is what follows "version-2.". */
+/* If dir holds old data that a server has set aside (version-2.replaced-* or version-2.before-*),
+ * returns the version-2 directory that the data came from, and sets *suffix to the part of the name
+ * after "version-2.". Otherwise returns NULL. */
 static char *find_live_dir(const char *dir, char **suffix)
 {
     char *path = realpath(dir, NULL);
@@ -87,7 +91,8 @@ static char *find_live_dir(const char *dir, char **suffix)
     return live;
 }
 
-/* After `restore` or `initialize`, only the old snapshots record where the log was. */
+/* Looks for the old logs through the log directory that the old snapshots record. After `zkserver
+ * restore` or `zkserver initialize`, only the old snapshots record where the log was. */
 static void find_former_log(const char *suffix, struct replay_files *f)
 {
     char *former = find_paired_log(f->snapshot_dir);
@@ -100,8 +105,10 @@ static void find_former_log(const char *suffix, struct replay_files *f)
     free(former);
 }
 
-/* With a dataLogDir, a server sets snapshots and logs aside in two places. A directory without a snapshot has only
- * the end of a log, which continues what is still in version-2. */
+/* Finds the logs that belong to a directory of old data that a server has set aside. With a
+ * dataLogDir, the server keeps the old snapshots and the old logs in two different places. A
+ * directory without a snapshot holds only the truncated end of a log, which continues the history
+ * that is still in version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
 {
     char *live_logs = find_paired_log(live);
@@ -121,8 +128,10 @@ static void find_replaced(const char *live, const char *suffix, struct replay_fi
     free(live_logs);
 }
 
-/* A copy of a data directory names the log of the original, which has gone on since. Only a running server shows that
- * this is the original. */
+/* If the snapshots record that their log is in another directory, uses that log, but only if a
+ * server is running on the snapshots. Otherwise prints an error and returns false. The reason is
+ * that a copy of a data directory still names the log of the original, which has grown since, and
+ * only a running server proves that this directory is the original. */
 static bool follow_paired_log(struct replay_files *f)
 {
     char *paired = find_paired_log(f->snapshot_dir);
@@ -142,7 +151,9 @@ static bool follow_paired_log(struct replay_files *f)
     return false;
 }
 
-/* A directory that zkserver has paired with itself has simply logged nothing yet. */
+/* Returns true if there are snapshots but no log files, and the log may be somewhere else. If
+ * zkserver has recorded that this log directory belongs to the snapshots, the server has simply not
+ * logged anything yet. */
 static bool may_lack_log(const struct replay_files *f)
 {
     const struct version_list none = { 0 };
@@ -162,7 +173,7 @@ static bool check_pair(const struct replay_files *f)
     const struct version_list none = { 0 };
     struct log_pair pair;
     if (log_pair_read(&fsops_posix, f->snapshot_dir, f->log_dir, &none, &pair) != 0) {
-        return true; /* reading the files reports it */
+        return true; /* the error is reported later, when the command reads the files */
     }
     bool is_foreign = pair.state == LOG_PAIR_FOREIGN;
     if (is_foreign) {
@@ -173,7 +184,8 @@ static bool check_pair(const struct replay_files *f)
     return !is_foreign;
 }
 
-/* log_dir NULL: not given. */
+/* Finds the directories of the snapshots and the logs, and stores them in f. log_dir is NULL if the
+ * user has not specified a log directory. Returns false after printing an error. */
 static bool take_dirs(const char *data_dir, const char *log_dir, struct replay_files *f)
 {
     f->snapshot_dir = find_version_dir(data_dir);
@@ -206,7 +218,7 @@ static bool is_snapshot(const char *path)
 {
     struct stat st;
     char head[4] = { 0 };
-    /* A zoo.cfg may be a pipe, which can be read only once. */
+    /* Check only regular files, because a zoo.cfg may be a pipe, which can be read only once. */
     FILE *f = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
     if (!f) {
         return false;

@@ -3,11 +3,13 @@
 #define SERVER_COMMANDS_DATA_SOURCE_H
 
 /*
- * Finds the files for a tool that only reads them. Its argument SOURCE is one of:
+ * Finds the snapshots and logs for a zkserver command that only reads them. The command's argument
+ * SOURCE is one of the following:
  *
- *      a zoo.cfg       only dataDir is required, and keys that are not about the files are not looked at
- *      a directory     a dataDir, or any that holds snapshots: version-2, version-2.replaced-*, version-2.before-*
- *      a snapshot      under any name, such as a backup
+ *      a zoo.cfg      Only dataDir is required. Keys that do not concern the files are ignored.
+ *      a directory    This is a dataDir, or any directory that holds snapshots, such as
+ *                     version-2, version-2.replaced-* or version-2.before-*.
+ *      a snapshot     The file may have any name, as a backup may.
  */
 #include "server/commands/tool_config.h"
 #include "server/store/replay.h"
@@ -17,13 +19,16 @@
     "snapshot file; it may be Apache's, and the server may be running."
 
 struct data_source {
-    struct replay_files files; /* its strings are owned */
+    struct replay_files files; /* data_source_fini frees the strings in this struct */
     struct version_file backup;
-    char *audit_log; /* where the server that `zkserver start` runs would log; NULL without audit.enable */
+    /* The path of the log file that a server started by `zkserver start` would write, or NULL if
+     * audit.enable is not set. */
+    char *audit_log;
 };
 
-/* Parses a tool's command line into options, and finds the source that target, which is in there, names. False: it has
- * said why not, and the exit status is 2. *out then owns nothing. */
+/* Parses a command's arguments into options, and finds the files of the SOURCE that target names.
+ * target must point into options. On failure, prints an error and returns false. The caller should
+ * then exit with status 2, and must not free *out. */
 bool data_source_parse(const struct argp *argp, int argc, char **argv, void *options,
                        const struct tool_target *target, struct data_source *out);
 void data_source_fini(struct data_source *s);

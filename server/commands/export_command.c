@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkserver export: writes a subtree as it was at a past point, for `zkcli import`. */
+/* Implements `zkserver export`, which writes a subtree as it was at a past point, in the format
+ * that `zkcli import` reads. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -19,12 +20,12 @@ struct export_run {
     struct history_tool tool;
     struct point at;
     bool is_before_delete;
-    struct point since; /* the last point at which no removal is looked for */
+    struct point since; /* --before-delete considers only the deletes after this point */
     struct removal_finder *finder;
     int64_t znode_count;
     int64_t ephemeral_count;
-    int64_t typed_count; /* containers and TTL znodes */
-    int64_t changed_count; /* znodes with a version other than 0 */
+    int64_t typed_count;   /* the number of exported container and TTL znodes */
+    int64_t changed_count; /* the number of exported znodes whose version is not 0 */
     bool is_inexact;
 };
 
@@ -88,7 +89,8 @@ static int scan_txns(void *arg)
         if (e->since.kind == POINT_NONE || point_precedes(e->since, &txn.hdr)) {
             removal_finder_take(e->finder, r->tree, &txn);
         } else {
-            e->tool.removal_gap_zxid = -1; /* that gap ended before --since */
+            /* This txn is before --since, so any earlier gap in the log does not matter. */
+            e->tool.removal_gap_zxid = -1;
         }
         rc = history_tool_apply(&e->tool, &txn, apply_op, r->tree);
         if (rc != 0) {
@@ -128,14 +130,16 @@ static void note_doubts(struct export_run *e, const struct removal *chosen)
     }
 }
 
-/* Whether the removal that would be chosen from a complete history may be in a gap. */
+/* Returns true if a gap in the log may hide the removal that would be chosen if the history were
+ * complete. */
 static bool may_be_hidden(const struct export_run *e, const struct removal *chosen)
 {
     int64_t gap_zxid = e->tool.removal_gap_zxid;
     return gap_zxid >= 0 && (!chosen->is_final || gap_zxid >= chosen->zxid);
 }
 
-/* Sets e->at. False after a message. */
+/* Finds the removal that --before-delete refers to, and sets e->at to the point just before its
+ * first delete. On failure, prints a message and returns false. */
 static bool find_removal(struct export_run *e)
 {
     struct history_tool *t = &e->tool;
@@ -171,7 +175,9 @@ static bool find_removal(struct export_run *e)
     return e->at.kind != POINT_NONE;
 }
 
-/* On a mount with dir_data=, `rm -r` empties a parent before its first delete, so the point of an undo can be too late. */
+/* Warns if the data of a parent znode was emptied shortly before the exported point. On a mount
+ * with dir_data=, `rm -r` empties a parent's data before it deletes the first znode, so an export
+ * from just before that delete can be too late to recover the data. */
 static void note_emptied_parent(struct history_tool *t, const struct znode *top, int64_t point_ms)
 {
     enum { RECENT_MS = 10000 };
@@ -220,7 +226,8 @@ static void note_quota(struct history_tool *t, const struct znode *limits_node)
     free(quota_path);
 }
 
-/* They are stored outside the subtree. */
+/* Prints a note for each quota in the subtree. The export does not include quotas, because they are
+ * stored outside the subtree. */
 static void note_quotas(struct history_tool *t)
 {
     char *path = xasprintf(QUOTA_ROOT "%s", strcmp(t->path, "/") == 0 ? "" : t->path);
@@ -243,11 +250,11 @@ static void note_versions(struct export_run *e)
     }
 }
 
-/* ---- the walk, without recursion: a path may have 500,000 components ------------------------- */
+/* ---- walking the subtree, without recursion because a path may have 500,000 components ------- */
 
 struct visit {
     const struct znode *node;
-    size_t parent_len; /* of the parent's relative path */
+    size_t parent_len; /* the length of the parent's path, relative to the root of the export */
 };
 
 struct stack {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkserver force-members: replaces the recorded member list without a quorum of the old members. */
+/* Implements `zkserver force-members`, which replaces the recorded member list without the
+ * agreement of a quorum of the old members. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,7 +43,8 @@ static bool check(int err, const char *what, const char *path)
     return err == 0;
 }
 
-/* Root runs this command in the directory of the server's user. */
+/* Gives a file the owner of its directory. This is needed when root runs the command in a directory
+ * that belongs to the server's user. */
 static int restore_owner(const char *dir, const char *name)
 {
     char *path = fs_join(dir, name);
@@ -51,7 +53,8 @@ static int restore_owner(const char *dir, const char *name)
     return err;
 }
 
-/* The lost members may have given out later zxids than this server has seen (D4). */
+/* Records a new, higher epoch in dir, because the lost members may have issued later zxids than
+ * this server has seen (D4). */
 static bool begin_epoch(const char *dir, bool is_standalone)
 {
     int64_t epoch = restore_next_epoch(&fsops_posix, dir, dir, 0);
@@ -67,7 +70,9 @@ static bool begin_epoch(const char *dir, bool is_standalone)
     int err = epochs_write_restored(&fsops_posix, dir, epoch);
     err = err != 0 ? err : restore_owner(dir, "restoredEpoch");
     err = err != 0 ? err : restore_owner(dir, "acceptedEpoch");
-    if (err == 0 && is_standalone) { /* no leader will, and Apache's members need it */
+    /* A standalone server has no leader that would make it update currentEpoch, so write the file
+     * here. Apache's server needs the file when it runs as a member of an ensemble. */
+    if (err == 0 && is_standalone) {
         err = epochs_write_current(&fsops_posix, dir, epoch);
         err = err != 0 ? err : restore_owner(dir, "currentEpoch");
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkserver history: lists the changes of a subtree from the transaction log. */
+/* Implements `zkserver history`, which lists the changes of a subtree from the transaction log. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -17,17 +17,18 @@ enum { OPTION_SINCE = 256, OPTION_UNTIL, OPTION_NO_RECURSION, OPTION_JSON, OPTIO
 
 struct history_run {
     struct history_tool tool;
-    const char *root;   /* tool.path, with "" for "/" */
-    struct point since; /* the last point that is not listed */
+    const char *root;   /* the same as tool.path, except that the root "/" is stored as "" */
+    struct point since; /* only the changes after this point are listed */
     struct point until;
     bool is_single;
     bool is_json;
     const char **audit_logs;
     size_t audit_log_count;
     struct htable identities;
-    bool is_listing; /* a txn after `since` was read */
+    bool is_listing; /* true while the txns being read are after `since` and not after `until` */
     bool has_listed;
-    int64_t done_zxid; /* txns up to it are not listed again after a gap */
+    /* The highest zxid processed so far; prevents duplicate output after a gap. */
+    int64_t done_zxid;
 };
 
 static const struct argp_option option_table[] = {
@@ -104,7 +105,8 @@ static bool read_audit_logs(struct history_run *h)
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* Whether the znode has the data that the op replaced. In a fuzzy snapshot it may have later data. */
+/* Returns true if the znode n still has the data that op replaces or deletes. A znode from a fuzzy
+ * snapshot may already have later data. */
 static bool has_old_data(const struct replay *r, const struct znode *n, const struct txn_op *op)
 {
     int64_t zxid = op->txn.hdr.zxid;
@@ -130,7 +132,8 @@ static void list_op(struct history_run *h, const struct txn_op *op)
     h->has_listed = true;
 }
 
-/* A multi is applied op by op, so that each finds the value that it replaced. */
+/* Lists one operation and applies it to the tree. A multi is applied one operation at a time, so
+ * that each operation is listed with the value that it replaced. */
 static void list_and_apply(void *arg, const struct txn_op *op)
 {
     struct history_run *h = arg;
@@ -138,7 +141,8 @@ static void list_and_apply(void *arg, const struct txn_op *op)
     data_tree_apply(h->tool.replay.tree, &op->txn, NULL);
 }
 
-/* Logs from before 3.6 do not name the ephemerals. */
+/* Lists the deletion of each ephemeral znode of a session that txn closes. Logs from before
+ * ZooKeeper 3.6 do not name these znodes in the txn, so they are then looked up in the tree. */
 static void list_ephemerals(struct history_run *h, const struct txn *txn)
 {
     struct txn_op op = { .kind = TXN_OP_DELETE, .txn = *txn, .data = SLICE_NULL, .acl = VEC_NULL };
@@ -163,8 +167,9 @@ static void list_ephemerals(struct history_run *h, const struct txn *txn)
     buf_fini(&path);
 }
 
-/* Lists from the loaded snapshot to the end of the log or to --until, and reads on until no gap can precede that point. 0 or
- * an error of replay.h. */
+/* Lists the changes from the loaded snapshot up to --until, or to the end of the log. After
+ * --until, keeps reading until the digests can no longer reveal a gap before that point. Returns 0
+ * or one of the errors listed in replay.h. */
 static int list_txns(void *arg)
 {
     struct history_run *h = arg;
@@ -196,7 +201,8 @@ static int list_txns(void *arg)
     return rc != 0 ? rc : history_tool_check_end(&h->tool);
 }
 
-/* False after a message if the range holds nothing of the history, or ends after it. */
+/* Checks the range that --since and --until give. Prints a message and returns false if the range
+ * covers no part of the history, or ends after the history. */
 static bool check_range(struct history_run *h)
 {
     struct history_tool *t = &h->tool;
@@ -216,7 +222,8 @@ static bool check_range(struct history_run *h)
     return true;
 }
 
-/* False after a message if --since asks for changes that have been purged. */
+/* Prints a message and returns false if --since requests changes that have already been purged from
+ * the log. */
 static bool check_start(struct history_run *h)
 {
     struct history_tool *t = &h->tool;

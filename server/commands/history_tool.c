@@ -93,7 +93,8 @@ bool history_tool_check_not_late(struct history_tool *t, const char *option, str
         history_tool_note(t, "%s is after the end of the log, zxid 0x%" PRIx64, option,
                           (uint64_t)r->zxid);
     }
-    return rc != 0; /* the walk reports damage */
+    /* A read error is not reported here, because history_tool_walk reports it later. */
+    return rc != 0;
 }
 
 /* ---- walking the log ------------------------------------------------------------------------- */
@@ -143,7 +144,9 @@ bool history_tool_walk(struct history_tool *t, struct point since, history_stret
     size_t index = find_first_snapshot(t, since);
     bool is_complete = true;
     int rc = replay_load(r, index);
-    while (rc == -EBADMSG && index > t->oldest) { /* Apache's server may still be writing it */
+    /* If the snapshot looks damaged, try an older one. Apache's server may still be writing the
+     * file. */
+    while (rc == -EBADMSG && index > t->oldest) {
         rc = replay_load(r, --index);
     }
     t->is_after_loss = index == t->oldest && r->snapshots.files[index].zxid > 0;

@@ -2,7 +2,8 @@
 #ifndef SERVER_COMMANDS_HISTORY_TOOL_H
 #define SERVER_COMMANDS_HISTORY_TOOL_H
 
-/* What `zkserver history` and `zkserver export` share: the arguments PATH [SOURCE], the replay, and output. */
+/* The code that `zkserver history` and `zkserver export` have in common. It parses the arguments
+ * PATH [SOURCE], replays the transaction log, and buffers the output. */
 #include "server/commands/data_source.h"
 #include "server/commands/file_progress.h"
 #include "server/tree/txn_ops.h"
@@ -10,50 +11,65 @@
 struct history_tool {
     struct tool_target target;
     struct data_source source;
-    const char *path; /* valid */
-    size_t oldest;    /* index of the snapshot at which the history begins */
-    bool is_after_loss; /* history_tool_walk: changes of the subtree may be missing just before this stretch */
-    int64_t removal_gap_zxid; /* history_tool_walk: the last txn before the latest gap that hides deletions in the subtree; else -1 */
+    const char *path; /* the argument PATH, which has been checked to be a valid znode path */
+    size_t oldest;    /* the index of the snapshot at which the available history begins */
+    /* Set by history_tool_walk. True if changes of the subtree may be missing just before the part
+     * of the log that is being replayed. */
+    bool is_after_loss;
+    /* Set by history_tool_walk. This is the last zxid before the latest gap in the log that may
+     * hide deletions in the subtree, or -1 if there is no such gap. */
+    int64_t removal_gap_zxid;
     int64_t now_ms;
-    int64_t oldest_ms; /* the time of the first txn in the history; 0: it has none */
+    int64_t oldest_ms; /* the time of the first txn in the history, or 0 if it has no txns */
     struct file_progress progress;
     struct replay replay;
-    struct buf out; /* for standard output */
-    int out_errno;  /* of the first write that failed */
+    struct buf out; /* buffered text for standard output */
+    int out_errno;  /* the errno of the first failed write to standard output, or 0 */
 };
 
-/* The default case of the tool's argp parser, whose child is tool_source_child. */
+/* Handles the argp keys that both commands share, including the argument PATH. A command's argp
+ * parser calls this function for every key that it does not handle itself, and must have
+ * tool_source_child as its child parser. */
 error_t history_tool_parse(struct history_tool *t, int key, char *arg, struct argp_state *state);
-/* Exits with a usage error if arg is not a point. */
+/* Parses arg as a point in the history (a zxid, an age or a time). Exits with a usage error if arg
+ * is invalid. */
 struct point history_tool_parse_point(const struct history_tool *t, const char *arg,
                                       struct argp_state *state);
 
-/* Opens the source and prints how far back it reaches. False after it has printed an error. Call history_tool_end in
- * any case. */
+/* Opens the snapshots and logs, and prints how far back their history reaches. On failure, prints
+ * an error and returns false. The caller must call history_tool_end even after a failure. */
 bool history_tool_begin(struct history_tool *t);
 
-/* Whether the point is before the start of the history. */
+/* Returns true if the point p is before the start of the available history. */
 bool history_tool_is_early(const struct history_tool *t, struct point p);
-/* False, after a note that names the option, if the point is in the future or after the last zxid. */
+/* Checks that the point p is neither in the future nor after the last zxid in the log. If the check
+ * fails, prints a message that names the option, and returns false. */
 bool history_tool_check_not_late(struct history_tool *t, const char *option, struct point p);
 
-/* Replays from the loaded snapshot as far as it wants to. Returns 0 or an error of replay.h. */
+/* A callback of history_tool_walk, which replays the log from the loaded snapshot for as long as it
+ * needs to. Returns 0 or one of the errors listed in replay.h. */
 typedef int history_stretch_fn(void *arg);
-/* Applies the txn that was read, op by op through fn, which must apply each op. Returns as replay_check; after an error
- * the position is before the txn. */
+/* Applies the txn that was just read by calling fn for each of its operations; fn must apply the
+ * operation to the tree. Returns the result of replay_check. After an error, the read position is
+ * moved back to just before the txn. */
 int history_tool_apply(struct history_tool *t, const struct txn *txn, txn_op_fn *fn, void *arg);
-/* At the end of the log: 0, or the error if a snapshot shows that txns are missing. */
+/* Checks the replay once it has reached the end of the log. Returns -ENODATA if a later snapshot or
+ * a digest mismatch shows that txns are missing, and otherwise 0. */
 int history_tool_check_end(struct history_tool *t);
-/* Loads the last snapshot before `since` and calls fn; after a gap, again from the next snapshot. False, after a note, if
- * changes of the subtree may be missing. */
-bool history_tool_walk(struct history_tool *t, struct point since, history_stretch_fn *fn, void *arg);
+/* Loads the last snapshot at or before `since`, and calls fn to replay the log from there. After
+ * each gap in the log, loads the next snapshot and calls fn again. If changes of the subtree may be
+ * missing, prints a message and returns false. */
+bool history_tool_walk(struct history_tool *t, struct point since, history_stretch_fn *fn,
+                       void *arg);
 
-/* Writes t->out once it is large. False if output has failed. */
+/* Writes t->out to standard output if the buffer has grown large. Returns false if any write to
+ * standard output has failed. */
 bool history_tool_drain(struct history_tool *t);
-/* Prints a line on standard error, after all output so far. */
+/* Flushes the buffered output, and then prints a line on standard error. */
 void history_tool_note(struct history_tool *t, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
-/* Writes the rest of t->out, and returns the exit status. */
+/* Writes the rest of t->out to standard output, frees the contents of t, and returns the command's
+ * exit status. */
 int history_tool_end(struct history_tool *t, bool ok);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkserver last-zxid: which of several servers knows most, also if none of them serves. */
+/* Implements `zkserver last-zxid`, which prints the last zxid in a server's files. This shows which
+ * of several servers has the newest data, even if none of them is serving. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,7 +26,8 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-/* A snapshot that a leader has sent may have no log behind it yet. */
+/* Finds the last zxid in the log and the snapshots. The snapshots count too, because a snapshot
+ * that a leader has sent may not be followed by any logged txn yet. */
 static int find_last(const struct replay_files *f, int64_t *zxid)
 {
     struct version_list snapshots;

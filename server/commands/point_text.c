@@ -13,7 +13,8 @@
 
 static const char no_point[] = "is not " POINT_FORMS;
 
-/* Returns what follows the number, or NULL. */
+/* Parses a non-negative number at the start of text. Returns a pointer to the rest of the text, or
+ * NULL if there is no valid number. */
 static const char *parse_number(const char *text, int base, int64_t *value)
 {
     char *end;
@@ -36,7 +37,8 @@ static size_t word_length(const char *at)
     return len;
 }
 
-/* Reads ".123" if it is there. */
+/* Parses an optional fraction such as ".123", and adds it to *ms in thousandths. Returns a pointer
+ * to the rest of the text. */
 static const char *parse_fraction(const char *at, int *ms)
 {
     if ((*at == '.' || *at == ',') && isdigit((unsigned char)at[1])) {
@@ -50,7 +52,8 @@ static const char *parse_fraction(const char *at, int *ms)
 
 /* ---- numbers --------------------------------------------------------------------------------- */
 
-/* 20260131, 202601311200 or 20260131120000 */
+/* Returns true if the number looks like a date with an optional time, such as 20260131,
+ * 202601311200 or 20260131120000. */
 static bool looks_like_date(int64_t number)
 {
     for (int fields = 0; fields < 3 && number > 99999999; fields++) {
@@ -62,7 +65,8 @@ static bool looks_like_date(int64_t number)
            day <= 31;
 }
 
-/* From 2001 to ten years ahead, in seconds or finer. */
+/* Returns true if the number looks like a Unix time between 2001 and ten years from now, in seconds
+ * or in a finer unit such as milliseconds. */
 static bool looks_like_unix_time(int64_t number, int64_t now_ms)
 {
     for (; number >= 1000000000; number /= 1000) {
@@ -75,7 +79,8 @@ static bool looks_like_unix_time(int64_t number, int64_t now_ms)
 
 static const char *check_decimal_zxid(int64_t number, int64_t now_ms)
 {
-    /* One time in 256 has so low a counter, but most zxids of an ensemble do. */
+    /* Accept a number that has an epoch and a low counter when it is read as a zxid. Most zxids of
+     * an ensemble have such a low counter, but only one timestamp in 256 does. */
     if (zxid_epoch(number) > 0 && zxid_counter(number) < 1 << 24) {
         return NULL;
     }
@@ -102,7 +107,8 @@ static const char *parse_unix_time(const char *text, int64_t *wall_ms)
 
 /* ---- ages ------------------------------------------------------------------------------------ */
 
-/* 0 if the word is no unit. "M" is none, because it means months elsewhere. */
+/* Returns the length of the time unit `word` in milliseconds, or 0 if the word is not a unit. "M"
+ * is not accepted, because it means months in other programs. */
 static int64_t find_unit_ms(const char *word, size_t len)
 {
     static const struct {
@@ -126,7 +132,8 @@ static int64_t find_unit_ms(const char *word, size_t len)
     return 0;
 }
 
-/* 10m, 1h30m, -1.5h, "2 days ago" */
+/* Parses an age such as "10m", "1h30m", "-1.5h" or "2 days ago", and sets *wall_ms to the time that
+ * long before now_ms. Returns false if the text is not an age. */
 static bool parse_age(const char *at, int64_t now_ms, int64_t *wall_ms)
 {
     *wall_ms = now_ms;
@@ -153,15 +160,17 @@ static bool parse_age(const char *at, int64_t now_ms, int64_t *wall_ms)
 
 /* ---- times ----------------------------------------------------------------------------------- */
 
-/* The parts of a time, which date(1) prints in an order that depends on the locale. */
+/* The parts of a date and time that have been parsed so far. The parser accepts them in varying
+ * order, because the order in which date(1) prints them depends on the locale. */
 struct parts {
-    struct tm tm; /* -1 in year, month, day, weekday and hour: not read yet */
+    struct tm tm; /* the year, month, day, weekday and hour are -1 until they are parsed */
     int ms;
     bool has_offset;
-    const char *zone; /* an abbreviation such as CET; NULL: none */
+    const char *zone; /* a time zone abbreviation such as CET, or NULL */
 };
 
-/* HH:MM[:SS[.fraction]] */
+/* Parses a time of day of the form HH:MM[:SS[.fraction]]. Returns a pointer to the rest of the
+ * text, or NULL on error. */
 static const char *parse_clock(const char *at, struct parts *p)
 {
     at = p->tm.tm_hour < 0 ? strptime(at, "%H:%M", &p->tm) : NULL;
@@ -244,14 +253,17 @@ static bool parse_parts(const char *at, struct parts *p)
     return at && p->tm.tm_year >= 0 && p->tm.tm_mon >= 0 && p->tm.tm_mday >= 0;
 }
 
-/* mktime and timegm normalize February 30, and the hour that daylight saving time skips. */
+/* Returns true if mktime or timegm has kept the given day, hour and weekday. These functions
+ * silently normalize invalid times, such as February 30 or the hour that daylight saving time
+ * skips. */
 static bool is_unchanged(const struct tm *given, const struct tm *tm)
 {
     return tm->tm_mday == given->tm_mday && tm->tm_hour == given->tm_hour &&
            (given->tm_wday < 0 || tm->tm_wday == given->tm_wday);
 }
 
-/* An abbreviation is not unique, so only those of the local zone are known. */
+/* Converts a local time to Unix seconds, and returns NULL or an error message. Time zone
+ * abbreviations are ambiguous, so only the abbreviations of the local zone are accepted. */
 static const char *convert_local(const struct parts *p, int64_t *seconds)
 {
     for (int is_dst = -1; is_dst <= (p->zone ? 1 : -1); is_dst++) {

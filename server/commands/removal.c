@@ -18,18 +18,19 @@ enum {
 };
 
 struct series {
-    struct removal removal;  /* first */
-    struct series *earlier;  /* of any session */
-    struct series *previous; /* of this session */
+    struct removal removal;  /* must be the first member, for compare_sessions */
+    struct series *earlier;  /* the series that began before this series, in any session */
+    struct series *previous; /* the previous series of the same session */
     int64_t last_ms;
-    int64_t writes_at_first; /* the finder's write_count at the first delete, */
-    int64_t writes_at_last;  /* and at the last one */
-    bool has_own_write;      /* since the last delete */
-    /* The deletes before each write of the session itself, which join this series if they add up to a recursive
-     * delete. */
+    int64_t writes_at_first; /* the finder's write_count at the first delete of this series */
+    int64_t writes_at_last;  /* the finder's write_count at the last delete of this series */
+    bool has_own_write; /* true if the session has written to the subtree since its last delete */
+    /* The first of the preceding series that the session ended by its own writes, or NULL. Those
+     * series are merged into this series once they have deleted enough znodes (interrupted_count)
+     * to count as a recursive delete. */
     struct series *interrupted;
     int64_t interrupted_count;
-    struct series *joined; /* the later series that has taken this one over; NULL: none */
+    struct series *joined; /* the later series into which this series was merged, or NULL */
 };
 
 struct missing {
@@ -38,24 +39,30 @@ struct missing {
 };
 
 struct removal_finder {
-    const char *root;       /* the root of the tree is "" */
-    struct series *latest;  /* owned, with all earlier ones */
-    struct series *of_root; /* the last one that deleted the root */
-    void *by_session;       /* tsearch(3) tree of each session's latest series */
-    void *missing;          /* tsearch(3) tree of struct missing, by path */
+    const char *root;       /* the path of the subtree, or "" for the whole tree */
+    struct series *latest;  /* owned; the newest series, and the head of the list of all series */
+    struct series *of_root; /* the last series that deleted the subtree's root */
+    void *by_session;       /* a tsearch(3) tree that holds each session's latest series */
+    void *missing;          /* a tsearch(3) tree of struct missing, ordered by path */
     struct removal best;    /* the result of removal_find_best */
-    int64_t chosen_zxid;    /* of the last series in it */
-    bool is_root_reaped;    /* the server has deleted it, as a container or TTL znode, since then */
-    bool is_root_back;      /* it was created again after that */
+    int64_t chosen_zxid;    /* the first zxid of the latest series that is part of `best` */
+    /* True if the last delete of the subtree's root was the server's, which removed it as an
+     * expired container or TTL znode. */
+    bool is_root_reaped;
+    bool is_root_back; /* true if the subtree's root was created after a client last deleted it */
     int64_t write_count;
-    int64_t writes_at_gap; /* write_count at the last gap */
-    int64_t
-        gap_end_ms; /* of the first txn after the last gap; 0: no gap; INT64_MAX: the next txn is that one */
-    int64_t new_sessions[NEW_SESSIONS_MAX]; /* the last ones created since then */
+    int64_t writes_at_gap; /* the value of write_count at the last gap in the log */
+    /* The time of the first txn after the last gap in the log. It is 0 if there has been no gap,
+     * and INT64_MAX if no txn has followed the gap yet. */
+    int64_t gap_end_ms;
+    /* A ring buffer of the sessions that were created most recently since the last gap in the
+     * log. */
+    int64_t new_sessions[NEW_SESSIONS_MAX];
     size_t new_session_count;
-    const struct data_tree *tree; /* during removal_finder_take */
-    int64_t op_writes;            /* of that txn in the subtree, */
-    int64_t op_deletes;           /* and its deletes */
+    const struct data_tree *tree; /* valid only during removal_finder_take */
+    /* The number of creates and updates that the current txn makes in the subtree. */
+    int64_t op_writes;
+    int64_t op_deletes; /* the number of deletes that the current txn makes in the subtree */
 };
 
 static int compare_sessions(const void *a, const void *b)
@@ -100,7 +107,7 @@ void removal_finder_free(struct removal_finder *f)
     free(f);
 }
 
-/* ---- series ---------------------------------------------------------------------------------- */
+/* ---- grouping deletes into series ------------------------------------------------------------ */
 
 static struct series *find_series(const struct removal_finder *f, int64_t session_id)
 {
@@ -150,7 +157,7 @@ static int64_t first_zxid(const struct series *s)
     return s->interrupted ? s->interrupted->removal.zxid : s->removal.zxid;
 }
 
-/* s takes over the series that its session's own writes have interrupted. */
+/* Merges into s the preceding series that the same session ended by its own writes. */
 static void join_interrupted(struct series *s)
 {
     const struct series *first = s->interrupted;
@@ -170,7 +177,9 @@ static void join_interrupted(struct series *s)
     s->interrupted_count = 0;
 }
 
-/* Returns the series that this delete belongs to; NULL if it is routine: the znode is younger than the series. */
+/* Returns the series that a delete belongs to, and begins a new series if necessary. Returns NULL
+ * if the znode was created after the session's current series began, because such a delete is
+ * routine activity and not part of the removal. */
 static struct series *assign_delete(struct removal_finder *f, const struct txn_header *hdr,
                                     int64_t czxid, bool is_root)
 {
@@ -198,7 +207,9 @@ static struct series *assign_delete(struct removal_finder *f, const struct txn_h
 
 /* ---- txns ------------------------------------------------------------------------------------ */
 
-/* Ephemerals come and go with locks, and are never restored. */
+/* Returns true if op affects the subtree and matters for finding a removal. Operations on ephemeral
+ * znodes do not matter, because locks create and delete such znodes all the time, and they are
+ * never restored. The server's own deletes of expired znodes do not matter either. */
 static bool is_relevant(const struct removal_finder *f, const struct txn_op *op)
 {
     struct slice path = path_normal(op->path);
@@ -261,7 +272,8 @@ static void take_delete(void *arg, const struct txn_op *op)
     if (op->kind != TXN_OP_DELETE || !is_relevant(f, op)) {
         return;
     }
-    /* A fuzzy snapshot may lack the znode already. */
+    /* The znode may already be missing from the tree if the replay started from a fuzzy
+     * snapshot. */
     const struct znode *n = data_tree_find(f->tree, op->path);
     bool is_root = slice_eq_str(op->path, f->root);
     struct series *s = assign_delete(f, &op->txn.hdr, n ? n->stat.czxid : 0, is_root);
@@ -278,7 +290,9 @@ static void take_delete(void *arg, const struct txn_op *op)
         f->of_root = s;
         f->is_root_back = false;
     }
-    forget_missing(f, op); /* its creation may be in a gap */
+    /* The path may still be recorded as missing, if the znode was created again in a gap of the
+     * log. */
+    forget_missing(f, op);
     struct missing *m = xmalloc(sizeof(*m));
     *m = (struct missing){ path_of(op), s };
     if (!tsearch(m, &f->missing, compare_paths)) {
@@ -293,7 +307,8 @@ void removal_finder_take_gap(struct removal_finder *f)
     f->new_session_count = 0;
 }
 
-/* A rename deletes as many znodes as it creates, and one more if it replaces its target. That is no removal. */
+/* A txn that renames znodes does not count as a removal. A rename deletes as many znodes as it
+ * creates, or one more if it replaces its target. */
 void removal_finder_take(struct removal_finder *f, const struct data_tree *tree,
                          const struct txn *txn)
 {
@@ -329,7 +344,8 @@ static const struct series *choose_series(const struct removal_finder *f, bool h
         best = best->joined;
     }
     if (!has_root && !f->is_root_reaped) {
-        /* If it was back, it has gone again in a gap. */
+        /* If the root was created again but is missing now, it was deleted in a gap of the log, and
+         * that removal is unknown. */
         return f->is_root_back ? NULL : best;
     }
     int64_t since_zxid = best ? best->removal.zxid : 0;

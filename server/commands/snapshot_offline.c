@@ -17,12 +17,14 @@
 #include "server/store/txnlog_reader.h"
 #include "server/store/volume.h"
 
-/* The server must be able to read and replace the files that root creates here. */
+/* Opens a file, and gives a newly created file the owner of its directory. The server must be able
+ * to read and replace the files that this command creates when root runs it. */
 static int open_for_owner(void *ctx, const char *path, enum fs_mode mode)
 {
     int fd = fsops_posix.open(ctx, path, mode);
     if (fd >= 0 && (mode == FS_CREATE || mode == FS_CREATE_NEW)) {
-        (void)owner_inherit(path); /* fails where root is squashed, and is not needed there */
+        /* This call fails on NFS with root squashing, where the change of owner is not needed. */
+        (void)owner_inherit(path);
     }
     return fd;
 }
@@ -38,7 +40,8 @@ static bool has_files(const char *dir, enum version_kind kind)
     return found;
 }
 
-/* Recovery would create what is missing, and an empty database is no backup. */
+/* Returns true if the directories hold a database, and otherwise prints an error. Without this
+ * check, recovery would create the missing files, and the backup would be an empty database. */
 static bool has_database(const struct data_dirs *dirs)
 {
     const struct data_dir *snapshots = &dirs->dirs[0];
@@ -59,8 +62,10 @@ static int write_to(const struct fsops *fs, const struct recovery *r, const char
     return snapshot_write_tree(fs, dir, r->tree, r->sessions, r->session_count);
 }
 
-/* While the logs are gone, an empty file holds the snapshot's name: recovery refuses a damaged snapshot that the log
- * does not reach, so a crash cannot bring an older tree back. */
+/* Writes a snapshot on a full disk. First saves a copy in spare_dir, then deletes the logs, and
+ * then writes the snapshot in the freed space. Before the logs are deleted, an empty file is
+ * created under the snapshot's name. Recovery refuses to skip a damaged snapshot that the log does
+ * not reach, so a crash at this stage cannot bring back an older tree. */
 static int write_in_place_of_logs(const struct fsops *fs, const struct recovery *r,
                                   const char *name, const char *spare_dir)
 {
@@ -70,7 +75,7 @@ static int write_in_place_of_logs(const struct fsops *fs, const struct recovery 
     char *copy = fs_join(own_dir, name);
     if (err != 0) {
         fprintf(stderr, "cannot write %s: %s\n", copy, strerror(-err));
-        err = -ENOSPC; /* the original failure stands */
+        err = -ENOSPC; /* report the original failure, which was the full disk */
     } else {
         fprintf(stderr, "if this command fails or is interrupted, copy %s to %s\n", copy,
                 r->snapshot_dir);
@@ -126,7 +131,8 @@ char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
     }
     struct fsops fs = fsops_posix;
     fs.open = open_for_owner;
-    /* Without has_others, recovery refuses a doubtful database where a member would wait for a leader's. */
+    /* has_others stays false, so that recovery refuses a database that may be incomplete. With
+     * has_others, a member would instead wait for a leader to send its database. */
     const struct recovery_options options = {
         .data_dir = cfg->data_dir,
         .log_dir = cfg->log_dir,
@@ -150,9 +156,10 @@ char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
     return path;
 }
 
-/* ---- a member without a quorum ---------------------------------------------------------------- */
+/* ---- snapshots of a member that has no quorum ------------------------------------------------ */
 
-/* -ENODATA if the log does not lead to exactly end_zxid. */
+/* Applies the logged txns after zxid, up to end_zxid, to the tree and the sessions. Returns
+ * -ENODATA if the log does not lead to exactly end_zxid. */
 static int replay(const struct config *cfg, struct data_tree *tree, struct session_map *sessions,
                   int64_t zxid, int64_t end_zxid)
 {

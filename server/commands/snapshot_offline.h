@@ -2,19 +2,28 @@
 #ifndef SERVER_COMMANDS_SNAPSHOT_OFFLINE_H
 #define SERVER_COMMANDS_SNAPSHOT_OFFLINE_H
 
-/* Snapshots that a tool makes from a server's files. */
+/* Lets a zkserver command build a snapshot from a server's existing snapshots and logs, when the
+ * server cannot write the snapshot itself. */
 #include "server/config/config.h"
 #include "server/commands/data_dirs.h"
 
-/* Recovers a stopped server's database as a start would, and writes a snapshot that includes the whole log, unless
- * there is one. dirs are claimed. Returns its path, which the caller frees, and sets *zxid; or NULL after a message.
- * With a spare_dir, a snapshot that does not fit is saved there while the logs are deleted to make room for it. */
+/*
+ * Recovers the database of a stopped server as the server would at startup, and writes a snapshot
+ * that includes the whole log, unless such a snapshot already exists. The caller must have locked
+ * dirs with data_dirs_claim. If the snapshot does not fit on the disk and spare_dir is given, a
+ * copy is saved in spare_dir while the logs are deleted to make room.
+ *
+ * Returns the snapshot's path, which the caller frees, and sets *zxid. On failure, prints a message
+ * and returns NULL.
+ */
 char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
                        const char *spare_dir, int64_t *zxid);
 
-/* For a running member without a quorum: applies its log up to end_zxid to dir/snapshot.<zxid>. The next leader may
- * discard these txns, so the result goes to version-2.backup, where recovery does not look, and replaces the last one
- * there. Returns its path, which the caller frees, or NULL after a message. */
+/* Builds a snapshot for a running member that has no quorum, by applying the member's log up to
+ * end_zxid to dir/snapshot.<zxid>. The next leader may discard these txns, so the new snapshot is
+ * written to version-2.backup, which recovery ignores. It replaces any earlier snapshot in that
+ * directory. Returns the snapshot's path, which the caller frees. On failure, prints a message and
+ * returns NULL. */
 char *snapshot_extend(const struct config *cfg, const char *dir, int64_t zxid, int64_t end_zxid);
 
 #endif
