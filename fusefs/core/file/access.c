@@ -11,10 +11,13 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
 
-/* A path walk that takes longer is treated like a working directory below the changed one, which keeps its access. */
+/* How long after a change of a directory's mode an open must repeat its path walk. A walk that
+ * takes longer keeps its access, as does a process whose working directory is below the changed
+ * directory. */
 enum { WALK_US_MAX = 2000000 };
 
-/* The permission bits that apply to a caller, if it is in the file's group and if it is not. */
+/* The rwx bits that apply to a caller. `member` applies if the caller belongs to the file's group,
+ * and `other` applies if the caller does not. */
 struct classes {
     unsigned member;
     unsigned other;
@@ -43,14 +46,15 @@ int access_check_data(const struct request *r, const struct inode *dir, unsigned
     }
     const struct metadata m = posix_shown(r->core, dir);
     if (wanted == S_IWOTH && (m.mode & S_ISVTX) && r->uid != m.uid) {
-        return EPERM; /* as the kernel answers for the attribute */
+        /* The kernel returns the same error for an extended attribute of a sticky directory. */
+        return EPERM;
     }
     const struct classes c = classes_of(r, m);
     unsigned both = wanted | S_IXOTH;
     return (c.member & both) == wanted || (c.other & both) == wanted ? EACCES : 0;
 }
 
-/* ---- the directories of a path ------------------------------------------------------------------------------------------- */
+/* ---- the directories of a path --------------------------------------------------------------- */
 
 struct inode *access_find_unread_dir(const struct request *r, const struct inode *inode)
 {
@@ -66,7 +70,8 @@ struct inode *access_find_unread_dir(const struct request *r, const struct inode
     return NULL;
 }
 
-/* Returns the time of the last recent change of a directory that may exclude the caller; 0: none. */
+/* Returns the time of the latest recent mode change among the inode's ancestor directories that may
+ * deny the caller search permission. Returns 0 if there is no such change. */
 static int64_t last_closed_us(const struct request *r, const struct inode *inode)
 {
     int64_t last_us = 0;

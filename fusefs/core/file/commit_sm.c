@@ -3,7 +3,9 @@
 
 #include <zookeeper/zookeeper.h>
 
-/* What has the name of a deleted file now is another's. Its versions begin anew, and may have come to the one meant here. */
+/* Chooses to send the setData, unless writing is forbidden or the file has been deleted. A znode
+ * that now has a deleted file's name is a different file. Its version numbers start again at 0, and
+ * could happen to match the version that this commit expects. */
 static void set(const struct commit_event *ev, struct commit_actions *out)
 {
     if (ev->is_forbidden) {
@@ -16,8 +18,9 @@ static void set(const struct commit_event *ev, struct commit_actions *out)
     }
 }
 
-/* Appends take turns. If several read what is there and set it with their lines at a time, all but one of them would do it
- * in vain, and some would hardly ever win. */
+/* Starts an attempt to store the value. Appends to one file run one at a time. If several appends
+ * read the value and wrote it back concurrently, all but one would fail with a version conflict,
+ * and some would hardly ever succeed. */
 static void start(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
 {
     if (ev->is_forbidden || !ev->is_change) {
@@ -46,7 +49,8 @@ static void on_read(struct commit_sm *c, const struct commit_event *ev, struct c
     } else if (ev->has_data || ev->is_gone || !ev->is_change) {
         set(ev, out);
     } else if (++c->tries < COMMIT_TRIES_MAX) {
-        start(c, ev, out); /* what was read is old: somebody has written since */
+        /* The value that was read is outdated, because the znode has been written since. */
+        start(c, ev, out);
     } else {
         out->rc = ZNONODE;
     }

@@ -3,8 +3,10 @@
 #define FUSEFS_CORE_FILE_COMMIT_SM_H
 
 /*
- * The state machine of a commit: commit_step(commit, event) returns the next action. A replacement is sent at once. A
- * read-modify-write, such as an append, is retried on a version conflict. Pure.
+ * The state machine of a commit, which is the operation that stores a value in a znode. commit_step
+ * takes an event and returns the next action. A commit that replaces the whole value is sent
+ * immediately. A read-modify-write, such as an append, reads the value first and is retried after a
+ * version conflict. This module does no I/O.
  *
  *      start --> WAIT --+--replace---------------------> SET (zk_write.h) --> END
  *                       |                                 ^   |
@@ -13,45 +15,53 @@
  */
 #include <stdbool.h>
 
-/* A change that loses this often in a row gives up; each loss is somebody else's success. */
+/* A read-modify-write gives up after this many consecutive conflicts. Each conflict means that
+ * another writer has succeeded. */
 enum { COMMIT_TRIES_MAX = 1000 };
 
 enum commit_action {
-    COMMIT_ACTION_END, /* with rc */
-    /* for the end of what is stored for the same handle; then it is asked for again */
+    COMMIT_ACTION_END, /* finish the commit with the result in rc */
+    /* Wait until the handle's commit in flight has ended, and then start this commit again. */
     COMMIT_ACTION_WAIT,
-    COMMIT_ACTION_WAIT_TURN, /* for the end of another append to the file; then READ */
-    COMMIT_ACTION_READ,      /* the data that are there */
-    COMMIT_ACTION_SET,       /* make the new data, and write them */
+    /* Wait until another append to the file has ended, and then read the znode's value. */
+    COMMIT_ACTION_WAIT_TURN,
+    COMMIT_ACTION_READ, /* read the znode's current value */
+    COMMIT_ACTION_SET,  /* compute the new value, and send it with setData */
 };
 
 struct commit_sm {
 
-    bool has_turn;  /* as an append to the file, or waits for it, or needs none */
-    bool only_adds; /* is in vain if the file has been truncated */
+    /* Appends to a file run one at a time. This flag is true if the commit is the running append,
+     * is queued as an append, or does not need to queue. */
+    bool has_turn;
+    /* The commit only stores appended lines, so it has nothing to do if the file has been
+     * truncated. */
+    bool only_adds;
     int tries;
 };
 
 struct commit_event {
-    enum commit_action answered; /* READ or SET; END: the commit starts */
+    /* The action that has completed (READ or SET), or END if the commit is only starting. */
+    enum commit_action answered;
     int rc;
-    /* What is known when it comes: */
-    bool is_busy;      /* something is being stored for the same handle */
-    bool is_clean;     /* there is nothing to be stored */
-    bool is_forbidden; /* the handle has lost a lock */
+    /* The remaining fields describe the handle and the file at the time of the event. */
+    bool is_busy;      /* another commit of the same handle is in flight */
+    bool is_clean;     /* there are no changes to store */
+    bool is_forbidden; /* the handle's lock is lost or in doubt, or it has failed with EIO */
     bool is_change;
-    bool is_appending; /* another append to the file has its turn */
-    bool has_data;     /* those of the file are known */
-    bool is_gone;      /* the file is deleted */
-    bool is_rebased;   /* after a version conflict, the edit applies to the present version */
+    bool is_appending; /* another append to the file is in progress */
+    bool has_data;     /* the znode's value is cached */
+    bool is_gone;      /* the file has been deleted */
+    /* After a version conflict, the edit has been adapted to the znode's current version. */
+    bool is_rebased;
 };
 
 struct commit_actions {
     enum commit_action action;
-    int rc; /* END: ZOK or what failed */
+    int rc; /* for COMMIT_ACTION_END: ZOK or the error */
 };
 
-/* Takes in the event, and fills in what is to be done next. */
+/* Handles the event, and stores the commit's next action in *out. */
 void commit_step(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out);
 
 #endif

@@ -41,23 +41,27 @@ enum { RECHECK_MS = 100, RETRY_MS = 10000, TRIES_MAX = 10 };
 
 struct deferred_create {
     struct core *core;
-    struct inode *inode; /* referenced once it is sent */
+    struct inode *inode; /* referenced once the request has been sent */
     struct list link;    /* in core->creates->sent */
     bool is_sent;
-    int flags;                /* of a new file: those of its open(2) */
-    char *path;               /* owned; where the znode is being made */
-    struct value *value;      /* counted; what it gets, or has been found with */
-    struct ACL_vector acl;    /* owned; what it gets; empty: that of new znodes */
-    struct metadata metadata; /* what it gets, if that is valid */
-    bool is_rival_unlike;     /* the znode that was read back has other metadata */
-    bool has_acl;             /* it is known what it gets */
-    bool must_refetch;        /* the znode's Stat or ACL is not known */
-    bool znode_exists;        /* another client has created a znode of that name */
-    bool owes_acl;            /* acl is yet to be set, since no create has had it */
+    int flags;  /* for a new file, the flags of the open(2) that created it */
+    char *path; /* owned; the path at which the znode is being created */
+    /* Reference-counted; the value that is sent, or the value that was found in an existing
+     * znode. */
+    struct value *value;
+    struct ACL_vector acl;    /* owned; the znode's ACL, or empty for the mount's default ACL */
+    struct metadata metadata; /* the znode's mode and owner, if the state is METADATA_VALID */
+    /* The znode that was read back has different metadata, or its ACL could not be read. */
+    bool is_rival_unlike;
+    bool has_acl;      /* the znode's ACL has been chosen */
+    bool must_refetch; /* the znode's Stat or ACL is unknown, and must be read */
+    bool znode_exists; /* another client has created a znode of that name */
+    /* The ACL in `acl` must still be set with setACL, because no create request carried it. */
+    bool owes_acl;
     struct zk_write write;
     int tries;
-    int origins;         /* candidates of deferred_create_origin that have been read */
-    struct list waiters; /* see wait_queue.h */
+    int origins; /* How many candidates from deferred_create_origin have had their ACL read. */
+    struct list waiters; /* callbacks that wait for the result; see wait_queue.h */
 };
 
 void deferred_creates_init(struct deferred_creates *all)
@@ -72,22 +76,27 @@ static bool is_new(const struct deferred_create *create)
     return create->write.change.reads_rival;
 }
 
-/* Whether the bytes go into another client's znode. Protected bytes replace it instead, so that their ACL applies. */
+/* Returns true if the file's bytes are to be written into a znode that another client has created.
+ * If the file has a protective ACL or metadata, that znode is replaced instead, so that the file's
+ * own ACL applies to the bytes. */
 static bool keeps_znode(const struct deferred_create *create)
 {
     return create->znode_exists && !perms_follow_bytes(create->core, &create->acl) &&
            create->metadata.state != METADATA_VALID;
 }
 
-/* ---- the znode is there ------------------------------------------------------------------------------------------------ */
+/* ---- after the znode has been created -------------------------------------------------------- */
 
-/* Whether the handle's close will store what it holds. */
+/* Returns true if the handle is writable and no close has flushed it yet, so that a later close
+ * will store its changes. */
 static bool is_writing(const struct handle *h)
 {
     return h->is_writable && !h->writer.is_flushed;
 }
 
-/* Applies a new file's bytes to the value of its znode, which has this Stat, if they are changes in place. False without memory. */
+/* If a new file was edited in place (opened without O_TRUNC or O_APPEND) and its znode has a longer
+ * value, adds the rest of that value to the file's bytes. `stat` is the znode's Stat, or NULL.
+ * Returns false if memory is exhausted. */
 static bool rebase(const struct deferred_create *create, const struct Stat *stat)
 {
     struct draft *draft = &create->inode->memfile->draft;
@@ -105,8 +114,9 @@ static bool rebase(const struct deferred_create *create, const struct Stat *stat
     return true;
 }
 
-/* Takes out of the file what the znode lacks and no writer will store: its bytes (*newer; else NULL), and an ACL. False without
- * memory. */
+/* Collects the changes to the in-memory file that the new znode lacks and that no open handle will
+ * store. If there are such bytes, *newer receives the file's contents. If the file's ACL must still
+ * be set, it moves to create->acl. Returns false if memory is exhausted. */
 static bool take_rest(struct deferred_create *create, const struct Stat *stat, struct value **newer)
 {
     struct memfile *file = create->inode->memfile;
@@ -136,7 +146,8 @@ static void hand_to_writer(const struct deferred_create *create, const struct St
 {
     struct value *there = create->value;
     if (take->base == DRAFT_EDITS) {
-        zk_assert(stat); /* see rebase */
+        /* Without a Stat, rebase has already changed DRAFT_EDITS to DRAFT_REPLACES. */
+        zk_assert(stat);
         there->mzxid = stat->mzxid;
         there->version = stat->version;
         handle_start_new(h, there);
@@ -147,7 +158,7 @@ static void hand_to_writer(const struct deferred_create *create, const struct St
     append_writeback_note(h);
 }
 
-/* Has the inode show the znode from now on. */
+/* Converts the inode from an in-memory file into the inode of the znode that now exists. */
 static void become_znode(struct deferred_create *create, const struct Stat *stat)
 {
     struct core *core = create->core;
@@ -181,7 +192,8 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
         inode_need_local(inode)->write_error = write_error;
     }
     if (!handle_find(inode, handle_has_unstored)) {
-        /* A local reader may have got only a part. */
+        /* A reader on this host may have read only part of the file, and then needs another
+         * event. */
         const struct finished_store store = { .began_ms = core->now.ms,
                                               .changes_bytes = true,
                                               .precedes_close = writer };
@@ -190,7 +202,7 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
     free(name);
 }
 
-/* ---- its end ----------------------------------------------------------------------------------------------------------- */
+/* ---- finishing a create ---------------------------------------------------------------------- */
 
 static void create_free(struct deferred_create *create, int rc)
 {
@@ -204,7 +216,9 @@ static void create_free(struct deferred_create *create, int rc)
 
 static void on_shown(void *arg, int rc)
 {
-    (void)rc; /* it is stored; what it shows is otherwise learned at the next look */
+    /* The file is stored even if this read has failed. The next access will read the znode
+     * again. */
+    (void)rc;
     create_free(arg, ZOK);
 }
 
@@ -219,7 +233,8 @@ static void on_acl_stored(void *arg, int err)
     fetch_node(create->core, create->inode, on_shown, create);
 }
 
-/* The ACL comes behind the bytes, which it may forbid to write. */
+/* Sets the ACL, if necessary, after the latest bytes have been stored. The ACL is set last because
+ * it may forbid writing the bytes. */
 static void on_newer_stored(void *arg, int rc)
 {
     struct deferred_create *create = arg;
@@ -240,8 +255,8 @@ static void end_created(struct deferred_create *create, const struct Stat *stat)
 {
     struct value *newer = NULL;
     if (create->inode->memfile && !take_rest(create, stat, &newer)) {
-        writeback_timer_schedule(
-            create->core, RECHECK_MS); /* it stays in memory, and finds its znode at the next try */
+        /* The file stays in memory, and the next attempt will find that its znode exists. */
+        writeback_timer_schedule(create->core, RECHECK_MS);
         create_free(create, ZKC_NO_MEMORY);
         return;
     }
@@ -260,7 +275,8 @@ static void end_created(struct deferred_create *create, const struct Stat *stat)
     }
 }
 
-/* take_bytes, take_found and try_store end a create with results that no server has sent. */
+/* Returns the errno and cause of a failed create. Some results need a more specific cause, because
+ * they come from take_bytes, take_found or try_store, and not from a server. */
 static struct failure explain(const struct deferred_create *create, int rc)
 {
     const struct draft *draft = &create->inode->memfile->draft;
@@ -275,7 +291,8 @@ static struct failure explain(const struct deferred_create *create, int rc)
     return failure;
 }
 
-/* A scratch file stays as it was. A new file is none after all, which its writer is told when he closes it. */
+/* Handles a failed create. A scratch file stays in memory, and its create is retried later. A new
+ * file is discarded, and its writer gets the error from close(2). */
 static void note_refused(struct core *core, struct memfile *file, struct failure failure)
 {
     struct inode *inode = file->inode;
@@ -295,7 +312,8 @@ static void note_refused(struct core *core, struct memfile *file, struct failure
 
 static struct deferred_create *create_new(struct core *core, struct inode *inode);
 
-/* Records that the create may have stored a log's bytes. */
+/* Marks the bytes of an appended file as unsent again. If a reply to the create was lost, also
+ * records that the create may have stored those bytes. */
 static void note_unknown(const struct deferred_create *create, struct draft *draft)
 {
     size_t len = create->value ? create->value->len : 0;
@@ -305,7 +323,9 @@ static void note_unknown(const struct deferred_create *create, struct draft *dra
     draft_on_refused(draft);
 }
 
-/* A log that is still open outlasts an outage, as an existing one does. */
+/* Returns true if a new file stays in memory although its create has failed. That is the case
+ * during an outage if the file is still open for appending, because appends to an existing file
+ * also survive an outage. */
 static bool keeps_log(const struct deferred_create *create, int rc)
 {
     bool is_outage = in_doubt_is_unknown(rc) || rc == ZKC_OFFLINE || rc == ZNOTREADONLY;
@@ -322,7 +342,8 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
     list_remove(&create->link);
     if (inode->memfile) {
         inode->memfile->create = NULL;
-        list_remove(&inode->memfile->link); /* pending creates come first */
+        /* Move the file to the end of the list, because files with a pending create come first. */
+        list_remove(&inode->memfile->link);
         list_push_back(&core->creates->files, &inode->memfile->link);
     }
     if (rc == ZOK && !inode->dead && strcmp(inode->path, create->path) == 0) {
@@ -330,7 +351,8 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
         return;
     }
     if (rc == ZOK) {
-        /* Deleted, or in another place, since. Without an answer the bytes stay, which is the lesser evil. */
+        /* The file was deleted or renamed while the create was in flight, so delete the new znode.
+         * If this request is lost, the znode stays. */
         zk_request_delete(core, create->path, stat ? stat->version : 0, NULL, NULL, NULL);
     } else if (inode->memfile && !inode->dead && keeps_log(create, rc)) {
         note_unknown(create, &inode->memfile->draft);
@@ -339,20 +361,22 @@ static void create_end(struct deferred_create *create, int rc, const struct Stat
         create_new(core, inode)->flags = create->flags;
     } else if (inode->memfile && !inode->dead) {
         note_refused(core, inode->memfile, explain(create, rc));
-        if (create->must_refetch ||
-            create->write.change.was_in_doubt) { /* a znode may have its name */
+        /* A znode with this name may exist although the create has failed. */
+        if (create->must_refetch || create->write.change.was_in_doubt) {
             refetch_successor(core, inode->parent, inode_name(inode));
         }
     }
-    writeback_timer_schedule(core, RECHECK_MS); /* the file may be in memory still */
+    /* The file may still be in memory, and then needs another attempt. */
+    writeback_timer_schedule(core, RECHECK_MS);
     create_free(create, rc);
 }
 
-/* ---- the create -------------------------------------------------------------------------------------------------------- */
+/* ---- the create ------------------------------------------------------------------------------ */
 
 static void try_store(struct deferred_create *create);
 
-/* Another client has created the new file first. If the writer has changed anything, it writes that znode as an existing
+/* Finishes the create of a new file after another client has created the znode first. If the local
+ * writer has changed anything, its changes are then stored in that znode, as for an existing
  * file. */
 static void end_lost_race(struct deferred_create *create, const struct zkc_result *found)
 {
@@ -376,14 +400,15 @@ static void end_lost_race(struct deferred_create *create, const struct zkc_resul
     create_end(create, create->value ? ZOK : ZKC_NO_MEMORY, found->stat);
 }
 
-/* Goes on with a znode that has the name. is_ours: it is the one that was to be made. */
+/* Continues a create after the read-back has found a znode with the file's name. is_ours is true if
+ * that znode counts as the result of this create. */
 static void take_found(struct deferred_create *create, const struct zkc_result *found, bool is_ours)
 {
     if (!found->value || found->stat->numChildren > 0 || ((create->flags & O_EXCL) && !is_ours)) {
         create_end(create, ZNODEEXISTS, NULL);
     } else if (create->is_rival_unlike && is_new(create)) {
-        create_end(create, ZNOAUTH,
-                   NULL); /* the kernel has not checked the writer against that mode */
+        /* The kernel has not checked the writer's permissions against the existing znode's mode. */
+        create_end(create, ZNOAUTH, NULL);
     } else if (is_ours && !create->is_rival_unlike) {
         create_end(create, ZOK, found->stat);
     } else if (!is_new(create)) {
@@ -391,7 +416,8 @@ static void take_found(struct deferred_create *create, const struct zkc_result *
         try_store(create);
     } else if (create->write.change.was_in_doubt && create->value->len > 0 &&
                !(create->inode->memfile && create->inode->memfile->draft.base == DRAFT_APPENDS)) {
-        /* Its bytes may have been there, and must not be stored twice. */
+        /* The lost create may have stored the bytes before another client changed the znode, and
+         * the bytes must not be stored twice. */
         create_end(create, ZSYSTEMERROR, NULL);
     } else {
         end_lost_race(create, found);
@@ -405,7 +431,8 @@ static void on_rival_acl(void *arg, const struct zkc_result *result)
         result->rc != ZOK ||
         !posix_is_equivalent(create->core, acl_metadata(result->acl), create->metadata);
     if (result->rc == ZOK && !is_new(create) && perms_are_narrow(create->core, result->acl)) {
-        former_acl_note(create->core, create->path, result->acl, 0); /* that znode is replaced */
+        /* The existing znode is about to be replaced, so remember its ACL for the new znode. */
+        former_acl_note(create->core, create->path, result->acl, 0);
     }
 }
 
@@ -419,7 +446,7 @@ static void read_back(void *arg)
     zk_request_get(create->core, create->path, 0, zk_write_on_reply, &create->write);
 }
 
-/* There is no znode of that name, or not any more. */
+/* Retries the create, because no znode has the file's name, or the znode has been deleted since. */
 static void create_again(void *arg)
 {
     struct deferred_create *create = arg;
@@ -427,7 +454,8 @@ static void create_again(void *arg)
     try_store(create);
 }
 
-/* Takes the outcome of the create, or of the setData in its place. */
+/* Handles the outcome of the create request, or of the setData that was sent instead because the
+ * znode already existed. */
 static void on_written(void *arg, const struct zk_write_outcome *outcome)
 {
     struct deferred_create *create = arg;
@@ -457,7 +485,9 @@ static char *origin_path(const struct deferred_create *create)
                                   create->origins);
 }
 
-/* A copy is not for more eyes than the original. Of two candidates, the one with the narrower ACL counts. */
+/* Handles the ACL of a file of which the scratch file may be a copy. The copy must not be readable
+ * by more clients than the original, so it inherits that ACL. If there are two candidates, the more
+ * restrictive ACL is used. */
 static void on_origin_acl(void *arg, const struct zkc_result *result)
 {
     struct deferred_create *create = arg;
@@ -483,7 +513,8 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* False: there is no further file that this one may be a copy of. */
+/* Requests the ACL of the next file of which the scratch file may be a copy. Returns false if there
+ * are no more candidates. */
 static bool read_origin_acl(struct deferred_create *create)
 {
     char *path = origin_path(create);
@@ -540,7 +571,8 @@ int deferred_create_copy_acl(struct core *core, const struct memfile *file, stru
     return former_acl_apply(core, file->inode->path, out);
 }
 
-/* Takes what is to be sent: ZOK, ZNONODE if the file is gone, or why it cannot be. */
+/* Copies the file's path, value and ACL into `create` for the next attempt. Returns ZOK, ZNONODE if
+ * the file has been deleted, or another error if the file cannot be stored. */
 static int take_bytes(struct deferred_create *create)
 {
     struct memfile *file = create->inode->memfile;
@@ -610,7 +642,8 @@ static struct deferred_create *create_new(struct core *core, struct inode *inode
     list_init(&create->waiters);
     file->create = create;
     core->creates->count++;
-    list_remove(&file->link); /* pending creates come first */
+    /* Move the file to the front of the list, because files with a pending create come first. */
+    list_remove(&file->link);
     list_push_front(&core->creates->files, &file->link);
     return create;
 }
@@ -656,13 +689,14 @@ int deferred_create_flags(const struct memfile *file)
     return file->create ? file->create->flags : 0;
 }
 
-/* Whether the operation asks where the file ends, or moves that. */
+/* Returns true if the operation queries the file's size, or sets it to a value other than 0. */
 static bool is_about_end(const struct op *op, int flags)
 {
     if (op->kind == OP_SETATTR) {
         return (op->flags & FUSE_SET_ATTR_SIZE) && op->attr.st_size > 0;
     }
-    /* The kernel names the descriptor for lseek(2). Many who only write call fstat(2), and not for the size. */
+    /* A GETATTR that names an open file comes from lseek(2), which needs the size. Many programs
+     * that only write call fstat(2) for other reasons, so fstat counts only with O_RDWR. */
     return op->kind == OP_GETATTR && (op->has_file || (flags & O_ACCMODE) == O_RDWR);
 }
 
@@ -677,7 +711,9 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
     }
     bool edits = file->draft.base == DRAFT_EDITS;
     if (op->kind == OP_WRITE) {
-        return edits && (size_t)op->offset > file->draft.len; /* it leaves a gap */
+        /* A write beyond the end leaves a gap, which an existing znode's bytes would have to
+         * fill. */
+        return edits && (size_t)op->offset > file->draft.len;
     }
     return file->draft.len == 0 &&
            (op->kind == OP_READ || (edits && is_about_end(op, file->create->flags)));
@@ -742,7 +778,7 @@ void deferred_create_note_stored(struct core *core, struct inode *inode,
                                  struct ACL_vector *take_acl)
 {
     if (inode->memfile->create) {
-        return; /* which finds the znode */
+        return; /* The file's own pending create will find that the znode exists. */
     }
     struct deferred_create *create = create_new(core, inode_ref(inode));
     create->is_sent = create->must_refetch = true;
@@ -752,7 +788,7 @@ void deferred_create_note_stored(struct core *core, struct inode *inode,
     create_end(create, ZOK, NULL);
 }
 
-/* ---- when -------------------------------------------------------------------------------------------------------------- */
+/* ---- when a file is stored ------------------------------------------------------------------- */
 
 bool deferred_create_is_log(const struct memfile *file)
 {

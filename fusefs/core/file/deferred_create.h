@@ -3,16 +3,20 @@
 #define FUSEFS_CORE_FILE_DEFERRED_CREATE_H
 
 /*
- * Turns an in-memory file (memfile.h) into a znode, by one create with all its bytes. The inode and its open descriptors stay
- * valid. The znode gets the file's ACL, if it has one.
+ * This module turns a file that exists only in the daemon's memory (memfile.h) into a znode, with a
+ * single create request that carries all of the file's bytes. The inode and its open descriptors
+ * stay valid. If the file has an ACL, the znode gets that ACL.
  *
- * The create of a new file is deferred until it is first stored, so that the znode appears with its contents. Until then other
- * processes on this host read it from memory. An operation that needs the znode (create_barrier.h) creates it empty. If the
- * create fails, close returns the error and the file is discarded; but an open log outlasts an outage. If another client has created the name, its znode is
- * written.
+ * The create request for a new file is deferred until the file is first stored, so that the znode
+ * appears together with its contents. Until then, other processes on this host read the file from
+ * memory. If an operation needs the znode earlier (create_barrier.h), the znode is created empty.
+ * If the create fails, close(2) returns the error and the file is discarded, except that a file
+ * that is open for appending survives an outage. If another client has created the name in the
+ * meantime, the bytes are written to that client's znode.
  *
- * compat/scratch.h decides when a scratch file is stored. If its create fails, that is logged and retried. What is still in
- * memory at shutdown is rescued to a local directory (mount_each_unstored).
+ * compat/scratch.h decides when a scratch file (a temporary file of an editor or a tool) is stored.
+ * If the create of a scratch file fails, the mount logs the failure and retries. Files that are
+ * still in memory at shutdown are rescued to a local directory (mount_each_unstored).
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,79 +34,100 @@ struct memfile;
 struct op;
 
 struct deferred_creates {
-    struct list files;   /* struct memfile, all; those with a pending create first */
-    struct list control; /* struct control_deferred, see control_made.h */
-    unsigned count;      /* pending creates in both lists */
-    struct list sent;    /* struct deferred_create, in flight */
+    /* List of all in-memory files (struct memfile). The files with a pending create come first. */
+    struct list files;
+    /* List of struct control_deferred: the pending creates of files in .zk. See control_made.h. */
+    struct list control;
+    unsigned count;   /* the number of pending creates in `files` and `control` */
+    struct list sent; /* list of struct deferred_create: the creates in flight */
 };
 
 void deferred_creates_init(struct deferred_creates *all);
 
-/* Sends the create, or joins the one in flight. done, which may be NULL, gets ZOK if the znode exists afterwards. */
+/* Sends the create request for an in-memory file, or waits for the request that is already in
+ * flight. The callback `done`, which may be NULL, receives ZOK if the znode exists afterwards. */
 void deferred_create_start(struct core *core, struct inode *inode, done_fn done, void *arg);
 
-/* Does the same for a file whose contents are complete, and go along with the create. */
+/* Marks a new file's contents as complete, so that the create request may carry them, and then
+ * calls deferred_create_start. */
 void deferred_create_complete(struct core *core, struct inode *inode, done_fn done, void *arg);
 
-/* Whether the create of this in-memory file is in flight. */
+/* Returns true if the create request for this in-memory file is in flight. */
 bool deferred_create_is_sent(const struct inode *inode);
 
-/* Returns a file of the directory whose create is in flight, or NULL. */
+/* Returns an in-memory file in the directory whose create request is in flight, or NULL. */
 struct inode *deferred_create_find_sent(const struct core *core, const struct inode *dir);
 
-/* Records that another request has stored what draft_on_sent has recorded of the file. take_acl is the ACL that it created the znode
- * with; empty: the default, or the znode existed. */
+/* Turns an in-memory file into a znode after a request from another module has stored the file's
+ * bytes, as they were at the last call of draft_on_sent. take_acl is the ACL with which that
+ * request created the znode. It is empty if the default ACL was used, or if the znode already
+ * existed. */
 void deferred_create_note_stored(struct core *core, struct inode *inode,
                                  struct ACL_vector *take_acl);
 
-/* Marks the in-memory file as a new file whose create is deferred. flags are those of open(2). */
+/* Marks the in-memory file as a new file whose znode will be created later. `flags` are the flags
+ * of the open(2) that created the file. */
 void deferred_create_add(struct core *core, struct inode *inode, int flags);
 
-/* Does the same for a predecessor's new file. A create that was sent is in doubt, and is resolved at once. */
+/* Restores the deferred create of a new file after a takeover. If the previous daemon had already
+ * sent the create request, its outcome is unknown, and this function starts to determine it
+ * immediately. */
 void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent);
-/* Returns the flags of the open(2) that created the new file; 0 if the file has no pending create. */
+/* Returns the flags of the open(2) that created the new file, or 0 if the file has no pending
+ * create. */
 int deferred_create_flags(const struct memfile *file);
-/* Whether this operation of the writer depends on existing contents. It then needs the znode, which another client may have
- * created first. */
+/* Returns true if this operation on a new file depends on the file's existing contents. The
+ * operation then needs the znode, because another client may have created it first with other
+ * contents. */
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op);
 
-/* Whether a create in dir with these flags of open(2) can be deferred: it is for writing, neither exclusive nor synchronous,
- * and expected to succeed. */
+/* Returns true if the create request for a new file in dir, opened with these flags, can be
+ * deferred. The open must be for writing, must be neither exclusive nor synchronous, and the create
+ * must be expected to succeed. */
 bool deferred_create_is_allowed(const struct core *core, const struct inode *dir, int flags);
-/* Whether that cannot be decided until the directory's ACL has been read. */
+/* Returns true if the directory's ACL must be read before deferred_create_is_allowed can decide. */
 bool deferred_create_needs_acl(const struct core *core, const struct inode *dir, int flags);
 
-/* Cancels the create of a deleted file, unless it has been sent. For memfile.c. */
+/* Cancels the pending create of a deleted file, unless the request has already been sent. Only
+ * memfile.c calls this function. */
 void deferred_create_cancel(struct deferred_create *create);
 
-/* Whether it is a new file that was opened with O_APPEND, and has bytes. */
+/* Returns true if the in-memory file counts as a log: a new file that was opened with O_APPEND and
+ * is not empty. */
 bool deferred_create_is_log(const struct memfile *file);
 
-/* Creates the znode of such a file. If its last line is incomplete, the znode is empty, and the writer gets the bytes. */
+/* Creates the znode of a new file that is open for appending (deferred_create_is_log). If the
+ * file's last line is incomplete, the znode is created empty, and the bytes move to the writer's
+ * handle to be stored later. */
 void deferred_create_store_log(struct core *core, const struct memfile *file, done_fn done,
                                void *arg);
 
-/* Whether the writeback timer is responsible for storing the file. */
+/* Returns true if the writeback timer is responsible for storing this in-memory file. */
 bool deferred_create_is_waiting(const struct memfile *file);
 
-/* Returns a file that waits for the writeback timer, and whose create has not failed yet; or NULL. */
+/* Returns an in-memory file that waits for the writeback timer and whose create has not failed yet,
+ * or NULL if there is no such file. */
 struct inode *deferred_create_find_untried(struct core *core);
 
-/* Replaces out by the ACL that the file's znode is to get: its own, or the former one of its name; empty: neither. Returns as
- * perms_copy_acl. */
+/* Replaces *out with the ACL that the file's znode will get. This is the file's own ACL, or the ACL
+ * that the mount remembers for the name (former_acl.h), or an empty ACL if neither exists. Returns
+ * ZOK, ZNOAUTH or ZKC_NO_MEMORY, like perms_copy_acl. */
 int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out);
 
-/* Returns the path of a file that a scratch file of this name may be a copy of, or NULL. index counts the candidates from 0. The
- * caller frees it. */
+/* Returns the path of an original file of which a scratch file with this name may be a copy.
+ * `index` selects among the candidates, starting at 0. Returns NULL if there is no such candidate.
+ * The caller frees the path. */
 char *deferred_create_origin(const struct core *core, const struct inode *dir, const char *name,
                              int index);
 
-/* Returns what a create with this ACL takes in a request, beyond what a setData of the same value takes. */
+/* Returns how many bytes larger a create request with this ACL is than a setData request with the
+ * same value. */
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl);
 
-/* ---- for writeback_timer.c ----------------------------------------------------------------------------------------------- */
+/* ---- for writeback_timer.c ------------------------------------------------------------------- */
 
-/* Starts the creates that are due; all of them at shutdown. */
+/* Starts the deferred creates that are due. During shutdown, starts all waiting creates that have
+ * not failed before. */
 void deferred_create_start_due(struct core *core);
 
 #endif

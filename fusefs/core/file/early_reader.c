@@ -12,15 +12,17 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* ---- waiting for a store ----------------------------------------------------------------------------------------------- */
+/* ---- waiting for a store --------------------------------------------------------------------- */
 
-/* Counted from the start of the store, so that a silent server does not delay every call. */
+/* The longest time that a reader waits for a commit. It counts from the start of the commit, so
+ * that an unresponsive server does not delay every call. */
 enum { WAIT_MS = 250 };
 
-/* Owned by its timer, which cannot be cancelled. */
+/* The readers that wait for one commit. The timer's callback frees this struct, because a timer
+ * cannot be cancelled. */
 struct store_wait {
-    struct handle *writer; /* NULL: the wait has ended */
-    struct list waiters;   /* see wait_queue.h */
+    struct handle *writer; /* the handle that is being stored, or NULL once the wait has ended */
+    struct list waiters;   /* the callbacks of the waiting readers; see wait_queue.h */
 };
 
 static int64_t left_ms(const struct handle *h)
@@ -72,7 +74,7 @@ void early_reader_wake(struct handle *writer)
     }
 }
 
-/* ---- repeating the event ----------------------------------------------------------------------------------------------- */
+/* ---- repeating the event --------------------------------------------------------------------- */
 
 enum { LONG_PAUSE_MS = 3 * EARLY_READER_PAUSE_MS };
 
@@ -122,8 +124,11 @@ static bool is_dirty(const struct handle *h)
     return h->draft.is_dirty;
 }
 
-/* A late ATTRIB can itself make a watcher drop the events of the next save, so that save gets one too. Its pause is longer, to
- * outlast a periodic writer. It earns no third one, which would keep a loop running that rewrites its own file. */
+/* Decides whether a save needs a late ATTRIB event, and if so sets the time at which the event is
+ * due. A late ATTRIB can itself make a watcher drop the events of the next save, so a save that
+ * closely follows also gets a late ATTRIB. This second event has a longer pause, so that it
+ * outlasts a periodic writer. The second event does not cause a third, which would keep a loop
+ * running that rewrites the file it watches. */
 static bool plan_late_attrib(struct late_attrib *late, bool was_seen, int64_t began_ms,
                              int64_t now_ms)
 {
@@ -148,9 +153,11 @@ void early_reader_notify(struct core *core, struct inode *inode, struct finished
     const struct cache *cache = &core->cache;
     struct inode_local_writes *local = inode_need_local(inode);
     bool was_seen = local->read_early || local->early_stat != 0;
-    /* With the same bytes, another event could restart a loop that rewrites its own file, for ever. */
+    /* If the bytes are unchanged, another event could endlessly restart a loop that rewrites the
+     * file it watches. */
     bool is_changed = store.changes_bytes && inode->kind == INODE_FILE;
-    /* A second CLOSE_WRITE would run a job twice, so it is raised only if none is expected. */
+    /* A second CLOSE_WRITE would make a watcher run its job twice, so the mount raises CLOSE_WRITE
+     * (CHANGE_DATA) only if the kernel is not going to raise it. */
     if (local->read_early) {
         cache->on_change(cache->owner, store.precedes_close ? CHANGE_STORED : CHANGE_DATA, inode);
     } else if (was_seen && is_changed) {

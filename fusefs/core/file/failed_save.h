@@ -3,27 +3,35 @@
 #define FUSEFS_CORE_FILE_FAILED_SAVE_H
 
 /*
- * Keeps the old value when a program ignores the failure of its save. The program's next step could empty the file in two ways:
+ * This module protects a file's old contents when a program ignores that its save has failed. The
+ * program's next step could empty the file in two ways:
  *
- * - It renames its empty copy over the file, as BusyBox's sed -i does. That rename fails with the save's error.
- * - It closes an earlier descriptor with O_TRUNC, as the cp of uutils does. The mount drops that truncation.
+ *   - The program renames its empty copy over the file, as BusyBox's sed -i does. The mount makes
+ *     that rename fail with the error of the save.
+ *   - The program closes a descriptor that it opened earlier with O_TRUNC, as the cp of uutils
+ *     does. The mount discards that truncation.
  *
- * A failed append has neither effect: a log must remain rotatable, and the retry of the append carries out the truncation.
+ * Neither protection applies after a failed append, because it must remain possible to rotate a
+ * log, and because the retry of the append carries out the truncation.
  */
 #include <stdint.h>
 
 struct handle;
 struct inode;
 
-/* Records that the handle's bytes could not be stored, for the reason err. */
+/* Records that the bytes written through the handle could not be stored. err is the errno. */
 void failed_save_note(const struct handle *h, int err);
 
-/* Drops the handle's truncation if the closing process has failed to save the file. Only a close reveals the lock owner of an
- * opener outside the daemon's PID namespace. Any other truncation lets the file be renamed again. Call it before the
- * close stores. */
+/* Discards the handle's pending O_TRUNC if the closing process has failed to save the file through
+ * another handle. This check waits for the close because, for a process outside the daemon's PID
+ * namespace, only the close reveals the lock owner that identifies the process. Any other pending
+ * truncation empties the file on purpose, and so allows renaming the file again. Call this function
+ * before the close stores the file. */
 void failed_save_on_close(struct handle *h, uint64_t owner);
 
-/* Returns the errno for a rename of source over target, or 0. target is NULL for a free name. */
+/* Returns the errno of a failed save if that save has left `source` empty and renaming it would
+ * overwrite a non-empty `target`. Otherwise returns 0. `target` is NULL if the new name does not
+ * exist. */
 int failed_save_rename_errno(const struct inode *source, const struct inode *target);
 
 #endif

@@ -15,7 +15,7 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* What the allocator and the table take for each block, roughly. */
+/* The approximate overhead of the allocator and the hash table for each allocated block. */
 enum { BLOCK_OVERHEAD_BYTES = 16 };
 
 static uint64_t hash_of(const struct core *core, const char *path)
@@ -124,7 +124,8 @@ void former_acl_note(struct core *core, const char *path, const struct ACL_vecto
     }
     struct ACL_vector grants = { 0, NULL };
     if (shown) {
-        (void)acl_combine(shown, NULL, &grants); /* without memory it cannot be kept */
+        /* If memory is exhausted, the grants stay empty, and the ACL counts as unreadable. */
+        (void)acl_combine(shown, NULL, &grants);
     }
     if (grants.count > 0 && binds_everybody(core, shown)) {
         thread = 0;
@@ -169,7 +170,8 @@ void former_acl_forget(struct core *core, const char *path)
     }
 }
 
-/* A copy can displace any older record, so the paths are collected first. */
+/* Adding a copy can evict any older record from the list, so this function collects the paths
+ * before it adds anything. */
 void former_acl_copy_below(struct core *core, const char *from, const char *to)
 {
     size_t from_len = strlen(from);
@@ -186,7 +188,8 @@ void former_acl_copy_below(struct core *core, const char *from, const char *to)
         char *path = xasprintf("%s%s", to, paths[i] + from_len);
         if (former && !find(core, path)) {
             struct ACL_vector grants = { 0, NULL };
-            (void)acl_combine(&former->grants, NULL, &grants); /* else it cannot be kept */
+            /* If memory is exhausted, the grants stay empty, and the ACL counts as unreadable. */
+            (void)acl_combine(&former->grants, NULL, &grants);
             add(core, core->former_acls->last_id + 1, path, &grants, former->remover);
         }
         free(path);
@@ -242,7 +245,7 @@ int former_acl_of_new(struct core *core, const char *path, const struct metadata
     return acl_with_metadata(out, metadata, out) == 0 ? ZOK : ZKC_NO_MEMORY;
 }
 
-/* ---- takeover ------------------------------------------------------------------------------------------------------------ */
+/* ---- takeover -------------------------------------------------------------------------------- */
 
 void former_acl_save(const struct former_acl *former, struct record_log *log)
 {

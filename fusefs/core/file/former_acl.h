@@ -3,14 +3,19 @@
 #define FUSEFS_CORE_FILE_FORMER_ACL_H
 
 /*
- * A name keeps its ACL. When this mount deletes or renames a znode whose ACL withholds something that the option acl grants, it
- * remembers that ACL. The next znode that it creates under the name gets it, or the create fails. So a program that replaces a
- * file in two calls widens nothing, whatever its name and however long it takes.
+ * This module lets a file name keep its ACL when the file is replaced. When this mount deletes or
+ * renames a znode whose ACL denies something that the option acl= grants, the mount remembers that
+ * ACL. The next znode that the mount creates under the same name gets the remembered ACL, or else
+ * the create fails. As a result, a program that replaces a file with two calls never widens access
+ * to it, whichever program it is and however long it takes.
  *
- * An ACL that the mount may not change, or that also grants more than the option, binds only the process that removed the file:
- * rm must remain a way to get rid of it. Unknown callers count as that process (ops/create_acl.c).
+ * If the mount may not change the ACL, or if the ACL also grants more than the option does, the
+ * remembered ACL applies only to the process that removed the file. This is because rm must remain
+ * a way to get rid of such an ACL. A caller that cannot be identified counts as that process
+ * (ops/create_acl.c).
  *
- * Beyond FORMER_ACL_BYTES_MAX the oldest names are forgotten, which is logged once.
+ * When the remembered ACLs take more than FORMER_ACL_BYTES_MAX, the mount forgets the oldest names,
+ * and logs this once.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,17 +38,21 @@ enum { FORMER_ACL_BYTES_MAX = 16 << 20 };
 
 struct former_acl {
     struct hlink by_path;
-    uint64_t id; /* in the takeover state */
+    uint64_t id; /* identifies this record in the state saved for a takeover */
     struct dirty_mark dirty;
-    struct list link;         /* in former_acls.all */
-    struct ACL_vector grants; /* owned; as shown, so perhaps masked; empty: unreadable */
-    pid_t remover;            /* the thread whose process is bound; 0: all are */
+    struct list link; /* in former_acls.all */
+    /* Owned; the ACL as the server returned it, possibly with masked digests. It is empty if the
+     * ACL could not be read. */
+    struct ACL_vector grants;
+    /* The thread that removed the file, if the ACL applies only to that thread's process. 0 if the
+     * ACL applies to all processes. */
+    pid_t remover;
     char path[];
 };
 
 struct former_acls {
     struct htable by_path;
-    struct list all; /* oldest first */
+    struct list all; /* list of struct former_acl, oldest first */
     size_t bytes;
     uint64_t last_id;
     bool has_overflowed;
@@ -52,42 +61,53 @@ struct former_acls {
 void former_acls_init(struct former_acls *all);
 void former_acls_fini(struct core *core);
 
-/* Records that this thread is about to remove the znode at path. shown is its ACL; NULL: that may not be read. */
+/* Records that this thread is about to remove the znode at path, and remembers the znode's ACL if
+ * it is restrictive. `shown` is the ACL as the server returned it, or NULL if the mount may not
+ * read the ACL. */
 void former_acl_note(struct core *core, const char *path, const struct ACL_vector *shown,
                      pid_t thread);
 
-/* Does the same with the reply to a getACL, if that has found a znode. */
+/* Calls former_acl_note with the ACL from a getACL reply, provided that the znode exists. */
 void former_acl_note_reply(struct core *core, const char *path, const struct zkc_result *result,
                            pid_t thread);
-/* Sends that getACL. Its reply precedes those of later requests, unless the connection is lost. */
+/* Sends a getACL for the path, and passes the reply to former_acl_note_reply. That reply arrives
+ * before the replies to later requests, unless the connection is lost. */
 void former_acl_read(struct core *core, const char *path, pid_t thread);
 
-/* Forgets the ACL, since the name has a znode again or its creator is not bound. */
+/* Forgets the ACL that is remembered for the path. Call this function when the name has a znode
+ * again, or when the ACL does not apply to the process that creates the name. */
 void former_acl_forget(struct core *core, const char *path);
 
-/* Remembers the names below a renamed directory under its new path too. */
+/* After a directory has been renamed, copies the ACLs that are remembered for names below `from` to
+ * the corresponding names below `to`. */
 void former_acl_copy_below(struct core *core, const char *from, const char *to);
 
-/* Returns what is remembered of the path, or NULL. */
+/* Returns the ACL that is remembered for the path, or NULL. */
 const struct former_acl *former_acl_find(const struct core *core, const char *path);
 
-/* Whether a znode can be created with it. */
+/* Returns true if a znode can be created with the remembered ACL, which requires that the ACL was
+ * readable and has no masked digests. */
 bool former_acl_can_be_kept(const struct former_acl *former);
 
-/* Logs that the file at path is not replaced, because its ACL cannot be kept. Returns ZNOAUTH. */
+/* Logs that the file at path cannot be replaced, because the new znode could not be given the same
+ * ACL. Returns ZNOAUTH. */
 int former_acl_refuse(struct core *core, const char *path);
 
-/* Gives *acl, with which a znode is about to be created at path, the former grants; empty stands for the option acl. Other
- * grants stay if the former ones would expose their bytes. Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
+/* Replaces the grants in *acl, with which a znode is about to be created at path, by the grants
+ * that are remembered for that path. An empty *acl stands for the option acl=. If *acl has
+ * protective grants of its own, and the remembered grants would allow more, *acl is left unchanged.
+ * Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
 int former_acl_apply(struct core *core, const char *path, struct ACL_vector *acl);
 
-/* Replaces *out by the former grants and the metadata, if that is valid; by an empty ACL if there are none. Returns the same. */
+/* Replaces *out with the grants that are remembered for the path, plus an entry for the metadata if
+ * the metadata is valid. *out is empty if nothing is remembered. Returns ZOK, ZNOAUTH or
+ * ZKC_NO_MEMORY. */
 int former_acl_of_new(struct core *core, const char *path, const struct metadata *metadata,
                       struct ACL_vector *out);
 
-/* Appends its RECORD_FORMER_ACL. */
+/* Appends the remembered ACL to the takeover log, as a RECORD_FORMER_ACL. */
 void former_acl_save(const struct former_acl *former, struct record_log *log);
-/* Takes in such a record. False if it is damaged. */
+/* Restores a remembered ACL from a RECORD_FORMER_ACL. Returns false if the record is damaged. */
 bool former_acl_restore(struct core *core, struct record *r);
 
 #endif

@@ -75,7 +75,7 @@ void handle_take_present(struct handle *h)
     }
 }
 
-/* Whether the file has a newer version than h, and h can get it. */
+/* Returns true if the file has a newer version than the one that h holds, and h can get it. */
 static bool can_move_on(const struct handle *h)
 {
     return handle_is_old(h) && !handle_is_stranded(h);
@@ -98,7 +98,8 @@ bool handle_start_over(struct handle *h)
     return handle_is_cached(h);
 }
 
-/* Whether the present version directly follows a writer's, with the same bytes. */
+/* Returns true if h is writable, and the file's latest version directly follows the version that h
+ * holds and has the same bytes, as after touch(1). */
 static bool is_touched(const struct handle *h)
 {
     const struct value *now = h->node->value;
@@ -113,16 +114,17 @@ void handle_outdate_readers(const struct core *core, struct inode *inode)
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
         if (is_touched(h)) {
-            handle_advance(
-                h); /* so that its change in place does not conflict with this host's touch */
+            /* A touch on this host must not cause a version conflict for the handle's edit. */
+            handle_advance(h);
         }
         h->reader.pass.is_outdated = true;
         dirty_note(&h->dirty);
     }
 }
 
-/* Whether a read at this offset belongs to a pass that has begun. Through the page cache the kernel reads whole pages, from
- * wherever. */
+/* Returns true if a read at this offset continues a pass (a read of one version of the file from
+ * start to end). The offset says nothing for a handle that uses the page cache, because the kernel
+ * then reads whole pages in any order. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
     return h->cached ? h->core->compat->is_in_cached_pass(h)
@@ -137,7 +139,8 @@ bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
 
 void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
 {
-    /* Only its next GETATTR shows whether a cached reader is in a pass. */
+    /* For a handle that uses the page cache, only the next GETATTR shows whether the reader is
+     * partway through the file, so assume that it is. */
     bool may_go_on = h->cached || goes_on(h, 1, now_ms);
     if (!handle_is_old(h) || value_is_prefix(h->value, whole) || !may_go_on) {
         handle_reset(h);
@@ -188,7 +191,8 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         return NULL;
     }
     h->reader.was_read = true;
-    h->writer.replaces = false; /* a read-modify-write is conditional */
+    /* After a read, changes are stored only if the znode still has the version that was read. */
+    h->writer.replaces = false;
     h->is_fresh = false;
     if (h->cached) {
         h->core->compat->note_cached_read(h, offset);

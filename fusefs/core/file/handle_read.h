@@ -3,8 +3,10 @@
 #define FUSEFS_CORE_FILE_HANDLE_READ_H
 
 /*
- * Reading through a handle. Every read(2) reaches the daemon (direct I/O), and is served from the handle's own version (pass.h).
- * compat/page_cache.h has the alternative for old kernels. handle.h defines the terms.
+ * This module serves reads from an open file (a handle). Files use direct I/O, so every read(2)
+ * reaches the daemon, which serves it from the version of the znode's value that the handle holds
+ * (pass.h). On old kernels, reads can go through the page cache instead (compat/page_cache.h).
+ * handle.h defines terms such as version, draft and pass.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,60 +24,83 @@ struct value;
 
 struct handle_reader {
     struct pass pass;
-    bool was_read;         /* the version has been read, so a write to it is conditional */
-    bool has_filled_pages; /* the kernel has read pages through it, for a mapping or sendfile */
-    int64_t seen;          /* the file's state at the last read or the open; see notify/poll.h */
-    uint64_t last_lock;    /* the last lock that reads have accounted for; see lock/lockers.h */
+    /* The program has read the handle's version of the file, so its changes are stored only if the
+     * znode still has that version. */
+    bool was_read;
+    /* The kernel has read pages through this handle, for a memory mapping or for sendfile. */
+    bool has_filled_pages;
+    /* The file's state at the last read or at the open, for poll(2). See notify/poll.h. */
+    int64_t seen;
+    /* The number of the last lock that reads through this handle have taken into account. See
+     * lock/lockers.h. */
+    uint64_t last_lock;
 };
 
-/* Whether the handle reads through the page cache instead of direct I/O. */
+/* Returns true if the handle reads through the page cache instead of using direct I/O. */
 bool handle_is_cached(const struct handle *h);
 
-/* Whether the handle cannot get a newer version, because the znode is deleted and its last value is not cached. */
+/* Returns true if the handle cannot get a newer version of the file, because the znode has been
+ * deleted and its last value is not cached. */
 bool handle_is_stranded(const struct handle *h);
 
-/* Whether the handle holds an earlier version than the present one. A handle with unstored changes other than appends is never
- * old, because it reads its own draft. */
+/* Returns true if the handle holds an earlier version of the file than the latest known version. A
+ * handle with unstored changes other than appends never counts as old, because it reads its own
+ * draft (write buffer). */
 bool handle_is_old(const struct handle *h);
 
-/* Whether the handle is old, and a read at offset 0 would still return the old version. That is so just after the open (pass.h),
- * or if the handle is stranded. */
+/* Returns true if the handle holds an outdated version of the file, and a read at offset 0 would
+ * still return that version. This happens just after the open (pass.h), and when no newer version
+ * is available (handle_is_stranded). */
 bool handle_is_unread_stale(const struct handle *h);
 
-/* Whether the handle's version is a prefix of the present one. A reader can then switch in the middle of a pass. */
+/* Returns true if the handle's version of the file is a prefix of the latest version. A reader can
+ * then switch to the latest version even in the middle of the file. */
 bool handle_is_continued(const struct handle *h);
 
-/* Gives a new read-only handle the present version, which must be cached. Sets the flags of the open reply in fi. */
+/* Gives a new read-only handle the latest version of the file, which must be cached, and sets the
+ * flags for the reply to OPEN in fi. */
 void handle_open_reader(struct handle *h, struct fuse_file_info *fi);
 
-/* Switches the handle to the present version. If that is not cached, h->value becomes NULL. */
+/* Switches the handle to the latest version of the file. If that version is not cached, h->value
+ * becomes NULL. */
 void handle_advance(struct handle *h);
 
-/* Like handle_advance, and marks the version as unread. Also discards the draft, unless it holds appends. */
+/* Switches the handle to the latest version of the file, and marks that version as unread. Also
+ * discards the handle's draft (write buffer), unless the draft holds appends. */
 void handle_take_present(struct handle *h);
 
-/* Switches the handle to the present version, as after the grant of a lock. Does nothing if the handle has unstored changes.
- * Returns whether the caller must invalidate the kernel's pages. */
+/* Switches the handle to the latest version of the file, as is necessary after a lock has been
+ * granted. Does nothing if the handle has unstored changes. Returns true if the caller must
+ * invalidate the kernel's cached pages. */
 bool handle_start_over(struct handle *h);
 
-/* Records that this host has stored the file. Any local reader may know of that, so a handle that has not read yet must start
- * with the new version. */
+/* Notifies the file's open handles that this host has stored the file. Any local reader may know
+ * about that write, so a handle that has not been read yet must start with the new version. */
 void handle_outdate_readers(const struct core *core, struct inode *inode);
 
-/* Whether a read at this offset must first switch the handle to the present version. */
+/* Returns true if the handle must switch to the latest version of the file before it serves a read
+ * at this offset. */
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms);
 
-/* Switches the handle to the memfile that its unlinked file has become (orphan.h). whole has the memfile's bytes. An old handle
- * first finishes its pass, unless its version is a prefix of whole. */
+/* Switches the handle to the in-memory file that its unlinked file has become (orphan.h). `whole`
+ * has the bytes of the in-memory file. A handle that is partway through an older version keeps that
+ * version until it has finished reading it, unless that version is a prefix of `whole`. */
 void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
 
-/* Gives a read-only handle a copy of the draft that it is reading, as an old version. The reader can then finish its pass even
- * if the znode gets other bytes. Does nothing if memory is exhausted. */
+/* Gives a read-only handle a private copy of the draft (write buffer) that it is reading. The
+ * reader can then read those bytes to the end, even if different bytes are stored in the znode.
+ * Does nothing if memory is exhausted. */
 void handle_hold_unstored(struct handle *h, const struct draft *draft);
 
-/* Returns the bytes that serve a read at this offset, from the start of the file, and sets *len to their length. The handle's
- * own unstored appends are not included. Returns NULL if the caller must load the value first. A direct reader switches versions
- * here, if the present one is cached; a reader of the page cache has done so at GETATTR. */
+/*
+ * Returns the file contents from which a read at this offset is to be served, and sets *len to
+ * their length. The result points to the start of the file, and does not include the handle's own
+ * unstored appends. Returns NULL if the caller must load the znode's value first.
+ *
+ * A handle that uses direct I/O switches to the latest version in this function, if a switch is due
+ * and that version is cached. A handle that uses the page cache has already switched during
+ * GETATTR.
+ */
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len);
 
 #endif

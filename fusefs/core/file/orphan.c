@@ -19,8 +19,8 @@ bool orphan_needs_value(const struct inode *inode)
     return inode->kind == INODE_FILE && !inode->dead && !inode->value && inode_is_open(inode);
 }
 
-/* The file as its writers have left it: the last whole content, and what was added to it. NULL without memory, or if
- * nobody knows the bytes. */
+/* Returns the file's contents with the unstored changes of all its handles applied. Returns NULL if
+ * memory is exhausted, or if the contents are unknown. */
 static struct value *compose(const struct inode *inode, struct value *last)
 {
     struct value *whole = inode->value ? inode->value : last;
@@ -52,7 +52,8 @@ void orphan_keep(struct core *core, struct inode *inode, struct value *last)
     if (whole && memfile_start(core, inode, whole->bytes, whole->len, 0) == 0) {
         stat.dataLength = (int32_t)whole->len;
         inode_set_stat(&core->cache.table, inode, &stat);
-        inode->st_ino = st_ino; /* by which those know it who have it open */
+        /* Keep the inode number, by which the programs that have the file open identify it. */
+        inode->st_ino = st_ino;
         times_hold_number(&core->cache.table, inode);
         list_for_each (l, &open_files_of(inode)->handles) {
             handle_share(list_entry(l, struct handle, link), whole, core->now.ms);

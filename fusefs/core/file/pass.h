@@ -3,42 +3,50 @@
 #define FUSEFS_CORE_FILE_PASS_H
 
 /*
- * Which version of a file a reader gets who holds one that is not the present one any more. A pass, from a read at the start
- * of the file to the read that finds its end, sees one version. Who is in no pass sees the present.
+ * This module decides which version of a file a reader gets when the file has changed since the
+ * reader opened it or last read it. A pass is the series of reads from the start of the file to the
+ * read that reaches its end. All reads of one pass see the same version. A reader that is not in a
+ * pass gets the latest version, and begins a new pass with it.
  *
- *      open, or a read at 0                       a read beyond what there is: "the end"
- *   ------------------------> in a pass ------------------------------------------------> in none
- *                             each read: the pass's version                  each read: the present one,
- *                                                                            where a pass begins with it
+ *     open, or read at offset 0                read at or beyond the end (EOF)
+ *     --------------------------> in a pass ----------------------------------> not in a pass
+ *                                 reads get the                                 the next read gets
+ *                                 pass's version                                the latest version
  *
- * The first pass begins with the open, for as long as programs take to open a file, ask for its size and read, and unless
- * the reader may know of the change: who keeps a file open unread gets the present when he comes to it. Pure.
+ * The first pass begins at the open, so that a program can open a file, query its size and read it,
+ * and see one version throughout. This holds only if the first read follows within PASS_OPEN_MS,
+ * and if the reader cannot know about the change. A program that keeps a file open without reading
+ * it therefore gets the latest version when it finally reads. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Between the open and the first read of a pass; ms. */
+/* A first read that comes within this many milliseconds of the open gets the version of the file
+ * that was current at the open. */
 enum { PASS_OPEN_MS = 100 };
 
 struct pass {
-    int64_t opened_ms; /* monotonic */
-    bool has_read;     /* since the open */
-    bool is_outdated;  /* the reader may know of a change since the open */
-    size_t from;       /* the range of the last read */
+    int64_t opened_ms; /* monotonic time of the open */
+    bool has_read;     /* the file has been read since the open */
+    bool is_outdated;  /* the reader may know that the file has changed since the open */
+    size_t from;       /* `from` and `to` are the byte range of the last read */
     size_t to;
-    bool is_over;      /* the reader was told that there is no more */
+    bool is_over; /* the last read has returned end of file */
 };
 
-/* Whether a read at this offset belongs to the pass, and not to the present version. */
+/* Returns true if a read at this offset must be served from the version of the file that the reader
+ * already holds, and not from the latest version. */
 bool pass_goes_on(const struct pass *p, size_t offset, int64_t now_ms);
-/* Whether who asks for the file's size before he reads on at this offset is told that of his version, which has this length.
- * At its end he wants to know whether there is more by now. */
+/* Returns true if a reader at this offset that queries the file's size must get the size of the
+ * version that it holds, which is len. A reader that has reached the end of its version gets the
+ * latest size instead, because it wants to know whether the file has grown. */
 bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t now_ms);
-/* Whether a read at this offset continues the previous one. A shell seeks back to the end of the line it has used. */
+/* Returns true if a read at this offset continues the previous read. The offset may lie within the
+ * previous read's range, because a shell seeks back to the end of the line that it has consumed. */
 bool pass_is_sequential(const struct pass *p, size_t offset);
 
-/* Notes a read that is answered from a version of that length. */
+/* Records a read at this offset from a version of the file that is len bytes long. */
 void pass_note_read(struct pass *p, size_t offset, size_t len);
 
 #endif

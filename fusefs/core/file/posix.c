@@ -52,7 +52,8 @@ struct metadata posix_effective(const struct core *core, struct metadata stored,
 
 struct metadata posix_shown(const struct core *core, const struct inode *inode)
 {
-    /* Until a server has answered, the root is empty but for its control directory. */
+    /* Until a server has replied, the root directory contains only the control directory, so it can
+     * safely show the default mode. */
     bool is_unread_root = !inode->parent && !inode->stat_known && !inode->perms_known &&
                           inode->metadata.stored.state == METADATA_UNKNOWN;
     bool is_stored = core->options->posix && !is_unread_root;
@@ -122,7 +123,8 @@ bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wante
     return uid == 0 || (granted & wanted) == wanted;
 }
 
-/* Whether the mode lets the caller open the file, whatever its supplementary groups. */
+/* Returns true if the file's mode lets the caller open the file with these flags, whatever the
+ * caller's supplementary groups are. */
 static bool surely_allows(const struct request *r, const struct inode *inode, int flags)
 {
     int access = flags & O_ACCMODE;
@@ -131,8 +133,9 @@ static bool surely_allows(const struct request *r, const struct inode *inode, in
     return posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
-/* The kernel discards the attributes of a request that overlaps an invalidation, and then checks against the mode it had. So only
- * attributes that were sent after the ESTALE count, and only if no invalidation has followed. */
+/* The kernel discards the attributes in a reply if the request overlaps an invalidation, and then
+ * checks permissions against the mode that it had before. The kernel's mode therefore counts as
+ * current only if attributes were sent after the ESTALE, and no invalidation has followed. */
 bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count)
 {
     struct inode_metadata *m = &inode->metadata;
@@ -144,7 +147,8 @@ bool posix_must_retry_open(const struct request *r, struct inode *inode, int fla
         return false;
     }
     if (m->kernel == KERNEL_MODE_STALE || m->kernel == KERNEL_MODE_SET || is_invalidated_again) {
-        /* An invalidation adds 2, and the count is odd while one is in progress. */
+        /* Each invalidation adds 2 to the count, which is odd while an invalidation is in
+         * progress. */
         m->invalidated_at = count + count % 2 + 2;
         m->kernel = KERNEL_MODE_INVALIDATED;
         action_inval_attr(r->core, inode->ino);
@@ -166,7 +170,8 @@ void posix_note_attributes_set(struct inode *inode)
     }
 }
 
-/* The kernel always applies the reply to a SETATTR, and holds the inode's lock until it has. A rename needs that lock. */
+/* A RENAME proves that the kernel has the mode from an earlier reply to SETATTR. The kernel always
+ * applies such a reply while it holds the inode's lock, and a rename needs that lock. */
 void posix_note_rename(struct inode *source)
 {
     if (source && source->metadata.kernel == KERNEL_MODE_SET) {

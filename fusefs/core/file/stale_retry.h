@@ -3,8 +3,10 @@
 #define FUSEFS_CORE_FILE_STALE_RETRY_H
 
 /*
- * The requests that the daemon has recently refused with ESTALE on purpose. The kernel then repeats the system call once, with a new
- * lookup. The record lets the daemon recognize the repetition. All unknown callers count as the thread 0.
+ * This module remembers the requests that the daemon has recently failed with ESTALE on purpose.
+ * After ESTALE, the kernel looks up the path again and repeats the system call once. These records
+ * let the daemon recognise the repeated call. All callers that cannot be identified count as thread
+ * 0.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,16 +14,19 @@
 
 struct core;
 
-/* The cause and the subject identify a record. */
+/* Why a request was failed with ESTALE. A record is identified by its cause and its subject, which
+ * is a number whose meaning depends on the cause. */
 enum stale_cause {
-    STALE_CAUSE_MODE = 1, /* a directory's mode has changed (access.h); subject: uid and thread */
-    STALE_CAUSE_REPLACED, /* the file to open was replaced; subject: the thread */
-    STALE_CAUSE_DELETED,  /* the file is deleted; subject: its node id */
+    /* A directory's mode has changed (access.h). The subject combines the uid and the thread id. */
+    STALE_CAUSE_MODE = 1,
+    /* The file to be opened has been replaced. The subject is the thread id. */
+    STALE_CAUSE_REPLACED,
+    STALE_CAUSE_DELETED, /* The file has been deleted. The subject is its FUSE node id. */
 };
 
 struct stale_retry {
     enum stale_cause cause;
-    pid_t thread; /* of the last request */
+    pid_t thread; /* the thread that made the last request */
     uint64_t subject;
     int64_t us; /* monotonic time of the last request */
 };
@@ -33,14 +38,16 @@ struct stale_retries {
     unsigned count;
 };
 
-/* Adds a record. If the table is full, the oldest record is dropped. */
+/* Records that a request has been failed with ESTALE. If the table is full, the oldest record is
+ * dropped. */
 void stale_retry_add(struct core *core, enum stale_cause cause, uint64_t subject, pid_t thread);
 
-/* Returns a record, which is valid until the next change of the table, or NULL. */
+/* Returns a record with this cause and subject, or NULL. The pointer is valid until the table next
+ * changes. */
 const struct stale_retry *stale_retry_find(const struct core *core, enum stale_cause cause,
                                            uint64_t subject);
 
-/* Removes one record. False: there was none. */
+/* Removes one record with this cause and subject. Returns false if there was no such record. */
 bool stale_retry_take(struct core *core, enum stale_cause cause, uint64_t subject);
 
 #endif

@@ -36,8 +36,9 @@ void append_writeback_note(struct handle *h)
     }
 }
 
-/* Stores the lines whose time has come; all of them at shutdown. A handle stays in the list until none is left, so a failed store
- * is repeated. */
+/* Stores the appended lines that are due, or all appended lines during shutdown. While the mount is
+ * serving, a handle stays in core->appenders until it has no unstored lines, so a failed write is
+ * repeated. */
 static void append_writeback_run(struct core *core)
 {
     bool is_serving = core->phase == CORE_SERVING;
@@ -73,7 +74,8 @@ bool append_writeback_has_lines(const struct core *core)
     list_for_each (l, &core->creates->files) {
         const struct memfile *file = list_entry(l, struct memfile, link);
         if (!file->create || is_log_with_lines(file)) {
-            return file->create != NULL; /* pending creates come first */
+            /* Files with a pending create come first in the list, so the search can stop here. */
+            return file->create != NULL;
         }
     }
     return false;
@@ -81,7 +83,8 @@ bool append_writeback_has_lines(const struct core *core)
 
 struct flush {
     struct core *core;
-    unsigned pending; /* creates or commits, and one while they are being started */
+    /* The number of creates or commits in flight, plus one while they are being started. */
+    unsigned pending;
     void (*done)(void *arg);
     void *arg;
 };
@@ -96,7 +99,9 @@ static void on_lines_flushed(void *arg, int rc)
     }
 }
 
-/* A create can leave a log's lines to its writer, so the commits come second. */
+/* Once all creates have finished, stores the lines that were appended through open handles. The
+ * creates must come first, because a create can hand a new file's unstored lines to its writer's
+ * handle. */
 static void on_log_created(void *arg, int rc)
 {
     struct flush *f = arg;
@@ -169,7 +174,8 @@ static void on_time(void *arg, bool is_due)
     struct core *core = arg;
     struct writeback_timer *c = core->writeback;
     if (!is_due || core->now.ms < c->due_ms) {
-        return; /* an earlier timer has taken the place of this one */
+        /* This timer was cancelled, or was superseded by a timer with an earlier deadline. */
+        return;
     }
     c->due_ms = INT64_MAX;
     c->last = 0;
@@ -182,7 +188,8 @@ static void on_time(void *arg, bool is_due)
 void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 {
     struct writeback_timer *c = core->writeback;
-    /* A round visits every in-memory file. Spacing rounds by that number bounds their share of the time. */
+    /* Each round of the timer visits every in-memory file. The minimum delay grows with the number
+     * of those files, which limits the share of CPU time that the rounds take. */
     int64_t spacing_ms = (int64_t)(core->cache.table.memfile_count / FILES_PER_MS);
     if (delay_ms < spacing_ms) {
         delay_ms = spacing_ms;

@@ -3,10 +3,12 @@
 #define FUSEFS_CORE_FILE_WRITEBACK_TIMER_H
 
 /*
- * The one timer for background writes: deferred creates, appended lines, and the deferred unlinks of compat/. Nothing is
- * written while the mount is disconnected.
+ * The single timer that drives all background writes: deferred creates, appended lines, and the
+ * deferred unlinks of compat/. Nothing is written while the mount is disconnected.
  *
- *      schedule --> timer --> query the processes that are waited for --> each module starts what is due, and reschedules
+ * Each time the timer fires, it runs one round. The round first queries whether the processes that
+ * pending writes wait for are still running. Each module then starts the writes that are due, and
+ * schedules another round for the remaining writes.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,34 +20,42 @@ struct core;
 struct handle;
 
 struct writeback_timer {
-    int64_t due_ms;   /* monotonic; of the earliest timer; INT64_MAX: none runs */
-    unsigned queries; /* in flight */
-    /* The thread queried last in this round. Consecutive files mostly have the same creator. */
+    /* Monotonic time at which the earliest timer fires, or INT64_MAX if no timer is running. */
+    int64_t due_ms;
+    unsigned queries; /* the number of queries of /proc that are in flight */
+    /* The thread that was queried last in this round. Remembering it avoids repeated queries,
+     * because consecutive files usually have the same creator. */
     pid_t last;
 };
 
 void writeback_timer_init(struct writeback_timer *c);
 
-/* Schedules a round within delay_ms. */
+/* Makes the writeback timer fire within delay_ms. The delay may be extended if there are very many
+ * in-memory files. */
 void writeback_timer_schedule(struct core *core, int64_t delay_ms);
 
-/* Complete lines that are appended to an open file are stored after this delay, so that other clients can follow a log; the rest
- * at close or fsync. A failed store is repeated after the same delay. */
+/* Complete lines that are appended to an open file are stored after this delay, so that other
+ * clients can follow a log. An incomplete last line is stored at close or fsync. A failed attempt
+ * is repeated after the same delay. */
 enum { APPEND_WRITEBACK_MS = 1000 };
 
-/* Notes that something has been written through the handle. */
+/* Schedules a background write if the handle has complete appended lines that are not stored yet.
+ * Call this function after each write. */
 void append_writeback_note(struct handle *h);
 
-/* Whether any file has complete lines that were appended and are not stored. */
+/* Returns true if any file has complete appended lines that are not stored yet. */
 bool append_writeback_has_lines(const struct core *core);
 
-/* Stores those lines now. Calls done once each store has succeeded or failed, perhaps before it returns. */
+/* Stores the complete appended lines of all files now. Calls `done` once every write has succeeded
+ * or failed, possibly before this function returns. */
 void append_writeback_flush(struct core *core, void (*done)(void *arg), void *arg);
 
-/* Delays the round until PROC_QUERY_IS_ALIVE of the thread has completed. */
+/* Queries whether the thread is still running (PROC_QUERY_IS_ALIVE), and delays the background
+ * writes that are due until the result has arrived. */
 void writeback_timer_query(struct core *core, pid_t thread);
 
-/* Stores all that is left, and emits ACTION_DRAINED when that is complete. Called after each step during shutdown. */
+/* Starts all remaining background writes, and emits ACTION_DRAINED once they have finished. The
+ * core calls this function after each step during shutdown. */
 void writeback_timer_drain(struct core *core);
 
 #endif

@@ -3,7 +3,9 @@
 #define FUSEFS_CORE_FILE_ZK_WRITE_H
 
 /*
- * Drives one ZooKeeper write to its outcome, also across lost connections. in_doubt.h makes the decisions.
+ * This module follows one ZooKeeper write until its outcome is known, even if the connection is
+ * lost before the reply arrives. In that case it reads the znode back, and in_doubt.h decides
+ * whether the write was applied or must be sent again.
  *
  *      send --reply--> done
  *        ^     |         ^
@@ -20,21 +22,28 @@
 struct core;
 
 struct zk_write_outcome {
-    int rc;                         /* ZOK, a refusal, or ZSYSTEMERROR if it is unknown */
-    const struct zkc_result *reply; /* the last one */
-    bool is_read_back;              /* that is the reply to a read, and not to the write */
+    /* ZOK, the error with which the write failed, or ZSYSTEMERROR if the outcome is unknown. */
+    int rc;
+    const struct zkc_result *reply; /* the last reply that was received */
+    bool is_read_back;              /* `reply` belongs to the read-back, and not to the write */
 };
 
-/* Each gets zk_write.arg. The first two issue a request whose callback is zk_write_on_reply, with the zk_write as its argument. */
+/*
+ * The callbacks of a write, each of which receives zk_write.arg. `send` and `read_back` must issue
+ * a request with zk_write_on_reply as its callback and the struct zk_write as its argument.
+ *
+ * `send` is NULL for IN_DOUBT_AFTER_READ, where `read_back` decides whether to send the write
+ * again. If `read_back` is NULL, the path is read with getData, or with exists if no bytes need to
+ * be compared.
+ */
 struct zk_write_ops {
-    void (*send)(
-        void *arg); /* NULL for IN_DOUBT_AFTER_READ, whose read_back decides whether to send */
-    void (*read_back)(
-        void *arg); /* NULL: getData of the path, or exists if no bytes are compared */
+    void (*send)(void *arg);
+    void (*read_back)(void *arg);
     void (*done)(void *arg, const struct zk_write_outcome *outcome);
 };
 
-/* A member of the operation that writes. The operation calls its own send for the first attempt. */
+/* The state of one write, which the writing operation embeds in its own struct. The operation sends
+ * the first attempt itself, by calling its `send` callback. */
 struct zk_write {
     struct core *core;
     const struct zk_write_ops *ops;
@@ -43,7 +52,8 @@ struct zk_write {
     struct in_doubt_write change;
 };
 
-/* Takes the reply to the write, or to the read behind it. A zkc_done_fn. */
+/* Handles the reply to the write, or to the read that checks whether the write was applied. This
+ * function is a zkc_done_fn. */
 void zk_write_on_reply(void *write, const struct zkc_result *result);
 
 #endif
