@@ -38,7 +38,7 @@ static const struct {
     { "stats", INODE_CONTROL_STATS, true },
 };
 
-/* The most that ZooKeeper's encoding of a TTL has room for. */
+/* The largest TTL that ZooKeeper can encode, in milliseconds. */
 #define TTL_MS_MAX INT64_C(0xffffffffff)
 
 enum { FILE_COUNT = sizeof(files) / sizeof(files[0]) };
@@ -108,7 +108,7 @@ struct inode *control_get_file(struct core *core, struct inode *control_dir, con
     return NULL;
 }
 
-/* ---- what the shell prints ------------------------------------------------------------------------------------------ */
+/* ---- reports for the I/O layer to print ------------------------------------------------------ */
 
 static void measure(const struct core *core, struct gauges *g)
 {

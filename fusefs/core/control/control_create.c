@@ -39,15 +39,17 @@ struct inode_made *control_need_state(struct inode *inode)
     return inode->made;
 }
 
-/* ==== deleting ephemerals ================================================================================================= */
+/* ==== deleting ephemeral znodes =============================================================== */
 
-/* ---- one znode --------------------------------------------------------------------------------------------- */
+/* ---- deleting one known znode ---------------------------------------------------------------- */
 
 struct gone {
     struct core *core;
-    struct inode *node; /* referenced, so that a successor finishes the delete */
-    char *path;         /* owned */
-    int64_t czxid;      /* 0: not known */
+    /* Referenced, so that the inode is saved for a takeover and the next daemon can finish the
+     * delete. */
+    struct inode *node;
+    char *path;    /* owned */
+    int64_t czxid; /* the czxid of the znode to delete, or 0 if unknown */
     int64_t session_id;
 };
 
@@ -59,7 +61,8 @@ static void gone_free(struct gone *g)
     free(g);
 }
 
-/* Local watchers are told now rather than when the watch has been answered. */
+/* Records the deletion in the cache, so that local watchers are notified now instead of after the
+ * ZooKeeper watch has fired. */
 static void learn_gone(struct gone *g)
 {
     struct inode *node = core_find_path(g->core, g->path);
@@ -85,7 +88,8 @@ static void on_deleted(void *arg, const struct zkc_result *result)
                    "stays until the session ends",
                    g->path);
     } else if (rc != ZNONODE && rc != ZCLOSING) {
-        gone_check(g); /* a lost connection, or another version by now */
+        /* The connection was lost, or the znode's version has changed, so check the znode again. */
+        gone_check(g);
         return;
     }
     gone_free(g);
@@ -96,7 +100,8 @@ static void on_checked(void *arg, const struct zkc_result *result)
     struct gone *g = arg;
     bool is_ours = result->rc == ZOK && result->stat->ephemeralOwner == g->session_id &&
                    (g->czxid == 0 || result->stat->czxid == g->czxid);
-    /* acl= denies this mount its own znode, which would otherwise stay for as long as the mount. */
+    /* The option acl= does not let this mount read its own znode. Delete the znode without checking
+     * it, because it would otherwise stay for as long as the mount runs. */
     if (result->rc == ZNOAUTH && g->czxid != 0 && g->session_id == g->core->session.id &&
         !control_is_held(g->core, g->path)) {
         zk_request_delete(g->core, g->path, -1, NULL, on_deleted, g);
@@ -126,24 +131,28 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
     }
 }
 
-/* Whether an open file holds the znode at this path. */
+/* Returns true if the znode at this path belongs to a file in .zk that is still open. */
 static bool control_is_held(struct core *core, const char *path)
 {
     const struct inode *node = core_find_path(core, path);
     return node && control_state(node)->holders > 0;
 }
 
-/* ---- the remains of a lost create --------------------------------------------------------------------------- */
+/* ---- deleting znodes that a create with a lost reply has left behind ------------------------- */
 
 struct sweep {
     struct core *core;
-    struct inode *dir; /* referenced, so that a successor finishes the sweep */
-    char *dir_path;    /* owned, as the next ones */
-    char *prefix;      /* NULL: any name */
-    char **paths;      /* candidates */
+    /* Referenced, so that the inode is saved for a takeover and the next daemon can finish the
+     * search. */
+    struct inode *dir;
+    char *dir_path; /* owned */
+    /* Owned; the name of the znodes to look for, without a sequence number. NULL matches any
+     * name. */
+    char *prefix;
+    char **paths; /* owned; the paths of the znodes that may have to be deleted */
     size_t count;
     size_t at;
-    unsigned flags; /* of each read */
+    unsigned flags; /* the ZKC_ flags for each read request */
     void (*done)(void *arg, int rc);
     void *arg;
 };
@@ -245,9 +254,10 @@ static struct sweep *sweep_new(struct core *core, struct inode *dir, const char 
     return s;
 }
 
-/* Deletes what a sequential create whose outcome is not known may have left: every znode in dir of this name and a sequence
- * number that belongs to this session and that no open file holds. Answers of a session arrive in order, so each create that got its
- * reply holds its znode by now. done gets ZOK or the rc of what failed. */
+/* Deletes whatever a sequential create with an unknown outcome may have left behind. That is every
+ * znode in dir whose name is `name` plus a sequence number, that belongs to this session, and that
+ * no open file holds. The replies of a session arrive in order, so every create that did get its
+ * reply already holds its znode. `done` receives ZOK or an error. */
 static void control_sweep(struct core *core, struct inode *dir, const char *name,
                           void (*done)(void *arg, int rc), void *arg)
 {
@@ -258,7 +268,7 @@ static void control_sweep(struct core *core, struct inode *dir, const char *name
 static void on_forsaken(void *arg, int rc)
 {
     (void)arg;
-    (void)rc; /* what cannot be deleted goes with the session */
+    (void)rc; /* A znode that cannot be deleted now disappears when the session ends. */
 }
 
 void control_forsake(struct core *core, struct inode *dir, const char *name, bool is_sequential)
@@ -274,9 +284,10 @@ void control_forsake(struct core *core, struct inode *dir, const char *name, boo
     }
 }
 
-/* ==== creating ============================================================================================================ */
+/* ==== creating ================================================================================ */
 
-/* How often an ephemeral of another session is checked while it is awaited. */
+/* The interval at which a create checks whether another session's ephemeral znode, which has the
+ * wanted name, has expired. */
 enum { PREDECESSOR_POLL_MS = 250 };
 
 struct creation {
@@ -285,14 +296,16 @@ struct creation {
     control_created_fn done;
     bool (*may_wait)(void *arg); /* may be NULL */
     void *arg;
-    int64_t wait_until_ms; /* monotonic; 0: the wait for another session's znode has not begun */
+    /* Monotonic time at which the create stops waiting for another session's znode to expire, or 0
+     * if that wait has not begun. */
+    int64_t wait_until_ms;
     enum inode_kind kind;
     int64_t ttl_ms;
     struct inode *dir;   /* referenced */
-    struct inode *node;  /* referenced and held, once it is made */
-    struct value *value; /* counted; NULL: none */
-    char *name;          /* owned; as it was given */
-    char *path;          /* owned; in dir */
+    struct inode *node;  /* the new znode, referenced and held; NULL until it exists */
+    struct value *value; /* reference-counted; the znode's initial data, or NULL */
+    char *name;          /* owned; the requested name, without a sequence number */
+    char *path;          /* owned; the path of `name` in `dir` */
     struct metadata metadata;
     struct zk_write write;
 };
@@ -336,7 +349,7 @@ static int create_mode(enum inode_kind kind)
     }
 }
 
-/* ---- its end --------------------------------------------------------------------------------------------------- */
+/* ---- finishing a create ---------------------------------------------------------------------- */
 
 void control_let_go(struct core *core, struct inode *take_node, int64_t session_id)
 {
@@ -370,28 +383,31 @@ static void create_end(struct creation *c, int rc)
     free(c);
 }
 
-/* ---- the znode is there ---------------------------------------------------------------------------------------- */
+/* ---- after the znode has been created -------------------------------------------------------- */
 
 static void on_node_known(void *arg, int rc)
 {
-    create_end(arg, rc == ZNOAUTH ? ZOK : rc); /* the new ACL may deny this session a read */
+    /* ZNOAUTH counts as success, because the new znode's ACL may not let this session read it. */
+    create_end(arg, rc == ZNOAUTH ? ZOK : rc);
 }
 
-/* The znode of that name exists, and is ours. */
+/* Adds the znode that this create has made to the cache, and then reads it from the server. */
 static void learn_node(struct creation *c, const char *name, const struct Stat *stat)
 {
     struct core *core = c->core;
     enum inode_kind kind = c->kind == INODE_CONTROL_CONTAINER ? INODE_DIR : INODE_FILE;
     c->node = inode_ref(cache_made(&core->cache, c->dir, name, stat, kind));
     c->node->metadata.stored = c->metadata;
-    control_need_state(c->node)
-        ->holders++; /* before any later answer of the session can find it unheld */
+    /* Count the new znode as in use now. Otherwise the handler of a later reply could mistake it
+     * for a leftover znode and delete it. */
+    control_need_state(c->node)->holders++;
     fetch_node(core, c->node, on_node_known, c);
 }
 
-/* ---- it may be there ------------------------------------------------------------------------------------------- */
+/* ---- when the name is taken, or the reply was lost ------------------------------------------- */
 
-/* With ZOK nothing is in the way any more. */
+/* Continues the create after leftover znodes have been deleted. If rc is ZOK, no leftover znode
+ * remains, so the create proceeds as if a read had found no znode. */
 static void on_swept(void *arg, int rc)
 {
     struct creation *c = arg;
@@ -415,7 +431,9 @@ static void on_poll_due(void *arg, bool is_due)
     }
 }
 
-/* A session expires up to a tick after its timeout, and an election restarts the timeout. */
+/* Returns true if the create should keep waiting for another session's ephemeral znode to expire.
+ * The wait lasts for up to two session timeouts, because a session can expire up to one tick after
+ * its timeout, and a leader election restarts the timeout. */
 static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
 {
     struct core *core = c->core;
@@ -430,8 +448,10 @@ static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
     return core->now.ms < c->wait_until_ms && core->phase == CORE_SERVING && c->may_wait(c->arg);
 }
 
-/* The name may be taken by the remains of an earlier try, or of a descriptor that was closed a moment ago. What this session
- * owns and no open file holds makes way; adopting it instead would hand it to a deletion that is on its way. */
+/* Handles the reply to the check whether the name is taken. An ephemeral znode that this session
+ * owns and that no open file holds is left over from an earlier attempt, or from a descriptor that
+ * was just closed, so it is deleted. Reusing that znode would be unsafe, because a request to
+ * delete it may already be in flight. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
@@ -459,16 +479,20 @@ static void look(void *arg)
     } else if (is_ephemeral(c->kind)) {
         control_sweep(core, c->dir, c->name, on_swept, c);
     } else {
-        create_end(c, ZSYSTEMERROR); /* nothing tells which of many numbers would be ours */
+        /* There is no way to find out which of the sequential znodes this create has made, if
+         * any. */
+        create_end(c, ZSYSTEMERROR);
     }
 }
 
-/* ---- the request ----------------------------------------------------------------------------------------------- */
+/* ---- the request ----------------------------------------------------------------------------- */
 
 static void on_create_done(void *arg, const struct zk_write_outcome *outcome)
 {
     if (outcome->rc == ZOK) {
-        zk_assert(!outcome->is_read_back); /* which never shows that a znode is this create's */
+        /* Success always comes from the create's own reply, because a read-back cannot prove which
+         * create made a znode. */
+        zk_assert(!outcome->is_read_back);
         learn_node(arg, name_base(outcome->reply->name), outcome->reply->stat);
     } else {
         create_end(arg, outcome->rc);

@@ -3,11 +3,14 @@
 #define FUSEFS_CORE_CONTROL_CONTROL_CREATE_H
 
 /*
- * The request behind a name in the control directory (control_made.h): one create, certainty about its outcome also if the
- * connection was lost under it, and a look at what was made. An ephemeral znode that this session owns and that nobody holds
- * makes way: it is what an earlier try, or a descriptor that was closed a moment ago, has left.
+ * This module sends the create request for a file that a program creates in the control directory
+ * .zk (control_made.h). It determines the outcome even if the connection is lost before the reply
+ * arrives, and then reads the new znode. If the name is taken by an ephemeral znode that this
+ * session owns and that no open file holds, that znode is deleted first. Such a znode is left over
+ * from an earlier attempt, or from a descriptor that was just closed.
  *
- * An ephemeral is deleted once nobody holds it, however long the ensemble takes, and never one that has replaced it.
+ * The module also deletes an ephemeral znode once no open file holds it, however long the ensemble
+ * takes to respond. It avoids deleting a newer znode that has taken the same name.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,61 +24,83 @@ struct request;
 struct service;
 struct value;
 
-/* Of a znode that was created through the control directory, of its directory, or of the control file that stands for it. */
+/* The state that an inode has for creates through the control directory. The inode can be the
+ * created znode, the znode's parent directory, or the control file that represents the znode. */
 struct inode_made {
-    unsigned holders;                /* of the znode: open control files that stand for it */
-    unsigned sweeps;                 /* of a directory: searches for what a lost create has left */
-    unsigned deferred;               /* of a directory: pending creates of its entries */
-    int64_t leaving_session_id; /* its ephemeral znode of that session is being deleted; 0: none */
-    struct control_deferred *create; /* of the file; NULL: none is pending */
-    struct service *service;         /* of the file: see control_service.h; NULL: not recreated */
+    /* For a znode: the number of open files in .zk that represent it. An ephemeral znode is deleted
+     * when this count drops to 0. */
+    unsigned holders;
+    /* For a directory: the number of running searches for znodes that a create with an unknown
+     * outcome may have left behind. */
+    unsigned sweeps;
+    unsigned deferred; /* For a directory: the number of pending creates of its children. */
+    /* For an ephemeral znode that is being deleted: the session that owns it. Otherwise 0. */
+    int64_t leaving_session_id;
+    struct control_deferred *create; /* For a control file: its pending create, or NULL. */
+    /* For a control file: the state for recreating its znode (control_service.h), or NULL if the
+     * znode is not to be recreated. */
+    struct service *service;
 };
 
-/* Returns the inode's part, which is all zero if it has none. */
+/* Returns the inode's struct inode_made for reading. If the inode has none, returns a struct in
+ * which all fields are zero. */
 const struct inode_made *control_state(const struct inode *inode);
-/* Returns it for a change. */
+/* Returns the inode's struct inode_made for modification, and allocates it if necessary. */
 struct inode_made *control_need_state(struct inode *inode);
 
-/* What is to be made. */
+/* Describes the znode that control_create is to create. */
 struct control_spec {
-    enum inode_kind kind; /* of the control directory's directory in which the name was created */
-    int64_t ttl_ms;       /* -1: none */
-    struct inode *dir;    /* where the znode is to be */
-    const char *name;     /* without the digits that ZooKeeper adds */
-    struct value *value;  /* its first data; NULL: none */
+    /* The kind of the subdirectory of .zk in which the file was created, such as .zk/ephemeral. It
+     * determines the type of the znode. */
+    enum inode_kind kind;
+    int64_t ttl_ms;      /* the znode's TTL, or -1 if it has none */
+    struct inode *dir;   /* the parent directory of the new znode */
+    const char *name;    /* the znode's name, without any sequence number */
+    struct value *value; /* the znode's initial data, or NULL */
     struct metadata metadata;
-    /* If another session's ephemeral has the name, it may be left from a crash. The create then waits for it to expire, for up to
-     * two session timeouts and for as long as this returns true. It gets the arg of control_create. NULL: no wait. */
+    /* If an ephemeral znode of another session has the name, that znode may be left over from a
+     * crash. The create then waits for the znode to expire, for up to two session timeouts and only
+     * while this callback returns true. The callback receives the `arg` of control_create. If it is
+     * NULL, the create does not wait. */
     bool (*may_wait)(void *arg);
 };
 
-/* Takes the outcome: ZOK, or the rc of what failed. With ZOK it gets the znode's inode with a reference, and with its holders
- * counted up by one (inode.h); control_made_bear takes both over. This kernel has not been told of the znode yet, and may have
- * been told that there is nothing of the name. */
+/* Receives the outcome of control_create, which is ZOK or an error. With ZOK, take_node is the new
+ * znode's inode, with one reference and one count in inode_made.holders that now belong to the
+ * callback. control_made_bear takes over both. The kernel has not been notified of the znode yet,
+ * and may still have the name cached as absent. */
 typedef void (*control_created_fn)(void *arg, int rc, struct inode *take_node);
 
-/* Creates the znode, and calls done in a later step. All that spec points to is copied or referenced. requester: see
- * zk_request.h. */
+/* Creates the znode, and calls `done` in a later step. The function copies or references everything
+ * that `spec` points to. `requester` is the FUSE request that waits for the create, or NULL (see
+ * zk_request.h). */
 void control_create(struct core *core, const struct control_spec *spec, struct request *requester,
                     control_created_fn done, void *arg);
 
-/* Gives the reference and the hold back. The end of the last holder deletes an ephemeral znode of that session; 0: it is none. */
+/* Releases one reference to the inode and one count in its inode_made.holders. When the last holder
+ * is gone, the ephemeral znode of that session is deleted. session_id is 0 if no znode is to be
+ * deleted. */
 void control_let_go(struct core *core, struct inode *take_node, int64_t session_id);
 
-/* Returns the session that a znode of that kind lives in; 0: it outlives sessions. */
+/* Returns the id of the session that owns the znode if `kind` creates ephemeral znodes. Otherwise
+ * returns 0. */
 int64_t control_session(enum inode_kind kind, const struct inode *node);
 
-/* Returns the bytes that a create's ACL takes from the limit of its value. */
+/* Returns the number of bytes that the ACL takes in a create request, which reduce the space
+ * available for the value. */
 size_t control_create_acl_bytes(const struct core *core);
 
-/* Whether ZooKeeper adds digits to the name. */
+/* Returns true if this kind creates sequential znodes, to whose names ZooKeeper appends a
+ * number. */
 bool control_is_sequential(enum inode_kind kind);
 
-/* Deletes the node's znode in the background, if it still is one of that session. */
+/* Deletes the inode's znode in the background, provided that it is still an ephemeral znode of the
+ * given session. */
 void control_gone(struct core *core, struct inode *node, int64_t session_id);
 
-/* Deletes in the background what the create of an ephemeral may have left, if nobody waits for its outcome any
- * more. Without a name it deletes every unheld ephemeral of the session in dir, but for those of locks. */
+/* Deletes, in the background, any ephemeral znode that a create of this name may have left behind
+ * after its caller stopped waiting for the outcome. If name is NULL, deletes all of this session's
+ * ephemeral znodes in dir that no open file holds, except for the znodes of locks. */
 void control_forsake(struct core *core, struct inode *dir, const char *name, bool is_sequential);
 
 #endif

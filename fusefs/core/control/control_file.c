@@ -33,7 +33,8 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Opens the file with this text, and answers. */
+/* Creates a handle for a control file whose contents are this text, and replies to the OPEN
+ * request. */
 static void reply_text(struct request *r, struct inode *inode, const struct handle_ops *ops,
                        const void *text, size_t len, struct fuse_file_info fi)
 {
@@ -57,12 +58,12 @@ static void reply_text(struct request *r, struct inode *inode, const struct hand
     poll_mark_seen(h);
     inode->open->poll_state = h->reader.seen;
     fi.direct_io = 1;
-    fi.noflush =
-        !open_is_for_writing(&fi) && !is_lock; /* its close ends the process's fcntl locks */
+    /* The lock file always needs FLUSH, because a close releases the process's fcntl locks. */
+    fi.noflush = !open_is_for_writing(&fi) && !is_lock;
     reply_with_handle(r, h, &fi);
 }
 
-/* ---- stat, session, stats ---------------------------------------------------------------------------------------------- */
+/* ---- stat, session, stats -------------------------------------------------------------------- */
 
 struct text_read {
     struct request r;
@@ -76,7 +77,7 @@ static void on_printed(struct core *core, const struct action *m, int err)
     struct text_read *t = m->arg;
     struct value *value = value_new(m->text, m->number, 0, 0);
     (void)core;
-    (void)err; /* there is none */
+    (void)err; /* ACTION_PRINT never fails */
     if (!value) {
         reply_err(&t->r, ENOMEM);
     } else {
@@ -103,7 +104,9 @@ static void text_read(struct request *r, struct handle *h, const struct op *op)
     t->handle = handle_ref(h);
     t->size = op->size;
     t->offset = op->offset;
-    poll_mark_seen(h); /* first, so that a change meanwhile is reported */
+    /* Mark the state as seen before the text is printed, so that poll(2) reports any change in the
+     * meantime. */
+    poll_mark_seen(h);
     action_add(r->core, &(struct action){ .kind = ACTION_PRINT,
                                           .more = control_report(r->core, h->inode),
                                           .report = REPORT_ALWAYS,
@@ -113,7 +116,7 @@ static void text_read(struct request *r, struct handle *h, const struct op *op)
 
 static const struct handle_ops text_ops = { .read = text_read };
 
-/* ---- acl --------------------------------------------------------------------------------------------------------------- */
+/* ---- acl ------------------------------------------------------------------------------------- */
 
 struct acl_flush {
     struct request r;
@@ -127,13 +130,14 @@ static void on_acl_committed(void *arg, int err)
         draft_on_refused(&f->handle->draft);
         commit_note_failure(f->handle, failure_from_errno(err));
     }
-    action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino); /* the mode is another */
+    /* The znode's mode can depend on its ACL, so the kernel must fetch the attributes again. */
+    action_inval_attr(f->r.core, inode_owner(f->handle->inode)->ino);
     reply_err(&f->r, err);
     handle_unref(f->handle);
     free(f);
 }
 
-/* Parses what the file contains: 0, ENOMEM or EINVAL. */
+/* Parses the contents of the open .zk/acl file into *out. Returns 0, ENOMEM or EINVAL. */
 static int parse_written(struct core *core, const struct handle *h, struct ACL_vector *out)
 {
     struct buf text = BUF_EMPTY;
@@ -159,7 +163,8 @@ static int parse_written(struct core *core, const struct handle *h, struct ACL_v
 
 static void acl_flush(struct request *r, struct handle *h)
 {
-    /* A shell closes a duplicate between truncating and writing. */
+    /* An empty file is ignored, because a shell closes a duplicate descriptor between truncating
+     * the file and writing to it. */
     bool has_text = h->draft.is_dirty && !draft_is_emptied(&h->draft) && !h->draft.error;
     struct ACL_vector acl = { 0, NULL };
     int err = has_text ? parse_written(r->core, h, &acl) : h->draft.error;
@@ -180,7 +185,8 @@ static void acl_flush(struct request *r, struct handle *h)
 static void acl_release(struct handle *h)
 {
     if (h->draft.is_dirty && h->commit.failure == EINVAL) {
-        h->core->stats.saves_dropped++; /* a malformed or masked ACL has its own log line */
+        /* Only count the loss, because a malformed or masked ACL has already been logged. */
+        h->core->stats.saves_dropped++;
     } else if (h->draft.is_dirty && h->commit.failure) {
         commit_log_failed_save(h->core, h->inode, commit_last_failure(h));
     }
@@ -189,7 +195,7 @@ static void acl_release(struct handle *h)
 
 static const struct handle_ops acl_ops = { .flush = acl_flush, .release = acl_release };
 
-/* ---- lock -------------------------------------------------------------------------------------------------------------- */
+/* ---- lock ------------------------------------------------------------------------------------ */
 
 static void lock_write(struct request *r, struct handle *h, const struct op *op)
 {
@@ -197,7 +203,8 @@ static void lock_write(struct request *r, struct handle *h, const struct op *op)
     reply_err(r, handle_is_lock_in_order(h) ? EPERM : EIO);
 }
 
-/* An empty file to lock the directory by; fcntl's exclusive lock wants it open for write. */
+/* The file .zk/lock is always empty, and programs lock it in order to lock its directory. It can be
+ * opened for writing because an exclusive fcntl lock requires that, but every write fails. */
 static const struct handle_ops lock_ops = { .write = lock_write };
 
 const struct handle_ops *control_file_ops(enum inode_kind kind)
@@ -218,7 +225,7 @@ const struct handle_ops *control_file_ops(enum inode_kind kind)
     }
 }
 
-/* ---- open -------------------------------------------------------------------------------------------------------------- */
+/* ---- open ------------------------------------------------------------------------------------ */
 
 struct text_open {
     struct request r;

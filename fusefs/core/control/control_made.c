@@ -37,9 +37,9 @@
 static bool control_made_bear(struct handle *h, struct inode *take_node);
 static void control_made_release(struct handle *h);
 
-/* ==== deferred creates ==================================================================================================== */
+/* ==== deferred creates ======================================================================== */
 
-/* ---- its end ----------------------------------------------------------------------------------------------------------- */
+/* ---- finishing a deferred create ------------------------------------------------------------- */
 
 static void control_deferred_unref(struct control_deferred *create)
 {
@@ -49,7 +49,8 @@ static void control_deferred_unref(struct control_deferred *create)
     }
 }
 
-/* It has its znode, or will never have one. */
+/* Finishes a deferred create after its znode has been created, or after it has failed or been
+ * cancelled. */
 static void control_deferred_end(struct control_deferred *create)
 {
     list_remove(&create->link);
@@ -97,7 +98,7 @@ static void end_unsent(struct control_deferred *create)
     control_deferred_end(create);
 }
 
-/* Cancels the create of an abandoned handle, unless it has been sent. */
+/* Cancels the handle's deferred create, unless the request has already been sent. */
 static void control_deferred_cancel(const struct handle *h)
 {
     struct control_deferred *create = control_state(h->inode)->create;
@@ -124,9 +125,11 @@ void control_deferred_stop(struct core *core)
     }
 }
 
-/* ---- the request ------------------------------------------------------------------------------------------------------- */
+/* ---- the request ----------------------------------------------------------------------------- */
 
-/* Operations on the directory do not wait for a predecessor's znode to expire. */
+/* Returns true if the create should keep waiting for another session's znode to expire, which it
+ * does while the file is open. Also wakes the operations on the directory, which must not wait that
+ * long. */
 static bool may_wait(void *arg)
 {
     struct control_deferred *create = arg;
@@ -159,9 +162,10 @@ void control_deferred_wait(struct control_deferred *create, done_fn done, void *
     wait_queue_add(&create->lookers, done, arg);
 }
 
-/* ---- nothing has been written ------------------------------------------------------------------------------------------ */
+/* ---- when the program does not write --------------------------------------------------------- */
 
-/* A process may hold an ephemeral znode without ever writing to it. */
+/* An ephemeral znode is created empty if no write arrives within this time, because a process may
+ * hold such a znode without ever writing to it. */
 enum { FIRST_WRITE_MS = 500 };
 
 static void on_time(void *arg, bool is_due)
@@ -173,12 +177,14 @@ static void on_time(void *arg, bool is_due)
         control_deferred_start(create, NULL, NULL);
         control_deferred_unref(create);
     } else {
-        create->refs--; /* the list has the other one */
+        /* Drop the timer's reference. The list of pending creates still holds another reference. */
+        create->refs--;
         end_unsent(create);
     }
 }
 
-/* Defers the create for h, which this request is opening (control_made_new). */
+/* Sets up a deferred create for h, a handle from control_made_new. `open` is the FUSE request that
+ * opens the file. */
 static void control_deferred_add(struct handle *h, const struct request *open)
 {
     struct core *core = h->core;
@@ -201,19 +207,22 @@ static void control_deferred_add(struct handle *h, const struct request *open)
     }
 }
 
-/* ==== the open file ======================================================================================================= */
+/* ==== the open file =========================================================================== */
 
-/* The kernel sends 256 pages in one request. A write that may touch more of them, because it does not begin
- * at one's start, would arrive in two and become two setData. */
+/* The largest write that is accepted. The kernel sends at most 256 pages in one request, and a
+ * larger buffer could span more pages than that if it is not page-aligned. The write would then
+ * arrive as two requests, and become two setData calls. */
 enum { WRITE_BYTES_MAX = 255 * 4096 };
 
-/* Returns what every use of the descriptor fails with; 0: nothing. */
+/* Returns the errno with which every use of the descriptor fails, or 0 if the descriptor is
+ * usable. */
 static int handle_errno(const struct handle *h)
 {
     return h->draft.error ? h->draft.error : handle_is_lost(h) ? ESTALE : 0;
 }
 
-/* The offset does not count, since writes move it too. */
+/* Replies to a read with the name of the created znode. The handle keeps its own read position,
+ * because writes also move the file offset. */
 static void made_read(struct request *r, struct handle *h, const struct op *op)
 {
     int err = handle_errno(h);
@@ -224,14 +233,15 @@ static void made_read(struct request *r, struct handle *h, const struct op *op)
     size_t left = h->value->len - h->made->cursor;
     size_t count = left < op->size ? left : op->size;
     reply_bytes(r, h->value->bytes + h->made->cursor, count);
-    h->made->cursor = count > 0 ? h->made->cursor + count : 0; /* after its end it begins again */
+    /* After a read has returned end of file, the next read starts at the beginning again. */
+    h->made->cursor = count > 0 ? h->made->cursor + count : 0;
 }
 
 struct made_write {
     struct request r;
     struct handle *handle; /* referenced */
-    struct value *value;   /* counted */
-    bool is_in_create;     /* the value goes along with a deferred create */
+    struct value *value;   /* reference-counted; the written bytes */
+    bool is_in_create;     /* the deferred create carries the value, so no setData is needed */
 };
 
 static void write_end(struct made_write *w, int err)
@@ -247,15 +257,18 @@ static void write_end(struct made_write *w, int err)
 
 static void write_set(struct made_write *w);
 
-/* Whether services are accepted now and registered later. That begins before the copy is served, so that a service can start at
- * any moment of an outage. */
+/* Returns true if the mount accepts service files now and creates their znodes later, as it does
+ * with a disk cache while it is disconnected. This begins even before the mount serves reads from
+ * the disk cache, so that a service can start at any moment of an outage. */
 static bool defers_services(const struct core *core)
 {
     return core->options->cache_dir && !core->session.is_connected && !core->is_read_only &&
            core->phase == CORE_SERVING;
 }
 
-/* Accepts the write of a service without a server, and returns true; or returns false. */
+/* Completes a write to a service file while no server is reachable, and keeps the value to be
+ * stored later. Returns true if it has replied to the write, and false if the write cannot be
+ * deferred. */
 static bool write_later(struct made_write *w)
 {
     struct core *core = w->r.core;
@@ -312,7 +325,8 @@ static void write_set(struct made_write *w)
     } else if (err) {
         write_end(w, err);
     } else if (h->made->session_id != 0 && !core->session.is_connected) {
-        /* A setData that waits for a connection might be sent in a new session, to a successor's znode. */
+        /* First wait for a connection with a read. A setData that was queued now might be sent in a
+         * new session, and overwrite a newer znode with the same name. */
         zk_request_exists(core, h->node->path, 0, on_session_known, w);
     } else {
         commit_announced(core, h->node, w->value->bytes, (int)w->value->len, &w->r, on_written, w);
@@ -322,7 +336,7 @@ static void write_set(struct made_write *w)
 static void on_created_for_write(void *arg, int rc)
 {
     struct made_write *w = arg;
-    (void)rc; /* the handle knows */
+    (void)rc; /* a failure is already recorded in the handle */
     if (w->is_in_create) {
         write_end(w, control_service_is_lost(w->handle->inode) ? 0 : handle_errno(w->handle));
     } else {
@@ -330,12 +344,14 @@ static void on_created_for_write(void *arg, int rc)
     }
 }
 
-/* Its first bytes go along with the create, if both fit into one request. */
+/* Handles a write to a file whose create is deferred. The create request carries the written bytes
+ * if it has not been sent yet and the bytes fit into it. */
 static void write_deferred(struct made_write *w, struct control_deferred *create)
 {
     struct core *core = w->r.core;
-    size_t limit =
-        core_value_limit(core, w->handle->inode->path); /* which is longer than the znode's */
+    /* This limit is on the safe side, because the control file's path is longer than the
+     * znode's. */
+    size_t limit = core_value_limit(core, w->handle->inode->path);
     if (!create->is_sent && w->value->len + control_create_acl_bytes(core) <= limit) {
         create->first = value_ref(w->value);
         w->is_in_create = true;
@@ -348,7 +364,9 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
     struct control_deferred *create = control_state(h->inode)->create;
     int err = control_service_is_lost(h->inode) ? 0 : handle_errno(h);
     if (err && create && !create->is_sent) {
-        control_deferred_cancel(h); /* its directory is gone; the close fails too */
+        /* The znode's directory has been deleted. Record the error, so that the close also
+         * fails. */
+        control_deferred_cancel(h);
         draft_fail(&h->draft, (struct failure){ err, CAUSE_PARENT_DELETED });
     }
     if (err || op->size > handle_limit(h) || op->size > WRITE_BYTES_MAX) {
@@ -374,7 +392,8 @@ static void made_write(struct request *r, struct handle *h, const struct op *op)
     }
 }
 
-/* close and fsync: each write is in the ensemble already. */
+/* Handles close and fsync. There is nothing to store, because each write goes to the ensemble
+ * directly, so the reply only reports an earlier failure. */
 static void made_flush(struct request *r, struct handle *h)
 {
     reply_failed(r, draft_failure(&h->draft));
@@ -390,7 +409,8 @@ static bool has_other_handle(const struct handle *h)
     return false;
 }
 
-/* Ends the handle's hold, which deletes an ephemeral znode if it was the last. Call it before handle_release. */
+/* Releases the handle's hold on its znode. An ephemeral znode is deleted when its last holder is
+ * released. Call this function before handle_release. */
 static void control_made_release(struct handle *h)
 {
     struct control_deferred *create = control_state(h->inode)->create;
@@ -398,7 +418,8 @@ static void control_made_release(struct handle *h)
         control_service_remove(h->inode);
     }
     if (create) {
-        create->is_closed = true; /* it is made, and let go, all the same */
+        /* The znode is still created, and is released as soon as the create has finished. */
+        create->is_closed = true;
         control_deferred_start(create, NULL, NULL);
     } else if (!h->draft.error) {
         control_let_go(h->core, inode_ref(h->node), h->made->session_id);
@@ -438,7 +459,8 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
     h->ops = &control_made_ops;
     control_made_part(h);
     h->is_text = true;
-    h->reader.seen = made->open->poll_state = 0; /* what it shows never changes */
+    /* The file's contents never change, so poll(2) has no change to report. */
+    h->reader.seen = made->open->poll_state = 0;
     fi->fh = h->fh;
     fi->direct_io = 1;
     fi->nonseekable = 1;
@@ -446,7 +468,8 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
     return h;
 }
 
-/* Returns the open file of a name that is created in maker, which stands for no znode yet, and fills in fi. */
+/* Creates the inode and the handle for a new file in `maker`, a directory such as .zk/ephemeral,
+ * and fills in fi. The returned handle holds no znode yet. */
 static struct handle *control_made_new(struct core *core, struct inode *maker, const char *name,
                                        struct fuse_file_info *fi)
 {
@@ -456,7 +479,8 @@ static struct handle *control_made_new(struct core *core, struct inode *maker, c
     return open_made(core, made, fi);
 }
 
-/* take_line: what h reads. */
+/* Makes h hold the znode take_node. take_line is the text that a read of h returns. The function
+ * takes over both references. */
 static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
                  struct value *take_line)
 {
@@ -467,7 +491,7 @@ static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
     h->value = take_line;
 }
 
-/* Returns the name and a newline, or NULL without memory. */
+/* Returns a new value that consists of the name and a newline, or NULL if memory is exhausted. */
 static struct value *name_line(const char *name)
 {
     size_t len = strlen(name);
@@ -479,8 +503,8 @@ static struct value *name_line(const char *name)
     return line;
 }
 
-/* Has h hold the znode that control_create has given, from here on. False without memory: the znode is let go, and h is as it
- * was. */
+/* Makes h the holder of a znode that control_create has just created. If memory is exhausted,
+ * releases the znode, leaves h unchanged and returns false. */
 static bool control_made_bear(struct handle *h, struct inode *take_node)
 {
     int64_t session_id = control_session(h->inode->parent->kind, take_node);
@@ -524,9 +548,10 @@ void control_made_reopen(struct request *r, const struct op *op, struct inode *m
     reply_with_handle(r, h, &fi);
 }
 
-/* ==== CREATE ============================================================================================================== */
+/* ==== CREATE ================================================================================== */
 
-/* A container is a directory: each read bit gets its search bit. */
+/* Returns the metadata for the new znode. A container is a directory, so each read bit of its mode
+ * also sets the corresponding search bit. */
 static struct metadata new_metadata(struct core *core, const struct op *op, struct inode *maker)
 {
     struct metadata m = posix_for_new(core, op, inode_owner(maker));
@@ -541,17 +566,19 @@ static void reply_opened(struct request *r, struct handle *h, const struct fuse_
     struct fuse_entry_param e;
     attr_fill_entry(r->core, h->inode, &e);
     if (!(fi->flags & O_APPEND)) {
-        e.attr.st_size = INT32_MAX; /* as ATTR_TEXT_SIZE, but beyond the offset that writes move */
+        /* As with ATTR_TEXT_SIZE, a nonzero size keeps sendfile and splice from reporting an empty
+         * file. Here the size must also exceed the file offset, which writes advance. */
+        e.attr.st_size = INT32_MAX;
     }
     reply_with_created(r, &e, fi);
 }
 
-/* ---- the znode comes first --------------------------------------------------------------------------------------------- */
+/* ---- creating the znode before replying to the open ------------------------------------------ */
 
 struct making {
     struct request r;
     struct inode *maker; /* referenced */
-    struct inode *node;  /* as control_create has given it */
+    struct inode *node;  /* the new znode, referenced and held by control_create */
     struct fuse_file_info fi;
     struct metadata metadata;
 };
@@ -578,7 +605,8 @@ static void on_delivered(struct core *core, uint64_t id)
     making_end(m, ENOMEM);
 }
 
-/* The caller goes on when the kernel knows of it. */
+/* Handles the result of the create. On success, the reply to the caller waits until the kernel has
+ * been notified of the new znode. */
 static void on_created(void *arg, int rc, struct inode *take_node)
 {
     struct making *m = arg;
@@ -616,21 +644,24 @@ static void create_first(struct request *r, const struct op *op, struct inode *m
     control_create(r->core, &spec, &m->r, on_created, m);
 }
 
-/* ---- the open file comes first ----------------------------------------------------------------------------------------- */
+/* ---- replying to the open before creating the znode ------------------------------------------ */
 
 static void open_first(struct request *r, const struct op *op, struct inode *maker)
 {
     struct fuse_file_info opened = op->file;
     struct handle *h = control_made_new(r->core, maker, op->name, &opened);
     h->inode->metadata.stored = new_metadata(r->core, op, maker);
-    opened.noflush = 0; /* close reports whether the znode was created */
+    /* Request a FLUSH, so that close(2) can report whether the znode was created. */
+    opened.noflush = 0;
     control_deferred_add(h, r);
     reply_opened(r, h, &opened);
 }
 
-/* ---- a service in an outage -------------------------------------------------------------------------------------------- */
+/* ---- a service in an outage ------------------------------------------------------------------ */
 
-/* Returns what the create is known to fail with, or 0. Another session's ephemeral is awaited. */
+/* Checks the create of a service against the cache while no server is reachable. Returns the errno
+ * with which the create is known to fail, or 0. An ephemeral znode of another session is not an
+ * error, because the mount will wait for it to expire. */
 static int check_unregistered(struct core *core, struct inode *maker, const char *name)
 {
     struct inode *dir = inode_owner(maker);
@@ -673,9 +704,9 @@ static void open_unregistered(struct request *r, const struct op *op, struct ino
     reply_opened(r, h, &opened);
 }
 
-/* ---- create ------------------------------------------------------------------------------------------------------------ */
+/* ---- create ---------------------------------------------------------------------------------- */
 
-/* Digits that ZooKeeper adds. */
+/* The number of digits that ZooKeeper appends to the name of a sequential znode. */
 enum { SEQUENCE_BYTES = 10 };
 
 static int check_name(const struct core *core, enum inode_kind kind, const struct inode *dir,
@@ -688,7 +719,8 @@ static int check_name(const struct core *core, enum inode_kind kind, const struc
     return !err && control_is_name(core, dir, name) ? EEXIST : err;
 }
 
-/* Whether the open elects no winner, so that the create can follow it. */
+/* Returns true if the znode may be created after the open has returned. That is allowed for the
+ * kinds whose open programs do not use to elect a winner. */
 static bool can_come_later(enum inode_kind kind)
 {
     return control_is_sequential(kind) || kind == INODE_CONTROL_SERVICE;
@@ -716,7 +748,7 @@ void control_make(struct request *r, const struct op *op, struct inode *maker)
     (may_wait ? open_first : create_first)(r, op, maker);
 }
 
-/* ==== after a takeover ==================================================================================================== */
+/* ==== after a takeover ======================================================================== */
 
 enum made_stage control_resume_stage(const struct handle *h)
 {
@@ -751,7 +783,8 @@ void control_resume_forsake(struct core *core, struct inode *maker, const char *
 void control_resume(struct handle *h, enum made_stage stage, bool is_released)
 {
     struct inode *maker = h->inode->parent;
-    /* A second create of a service replaces the first. That of a sequential znode would add another. */
+    /* The create of a service can safely be repeated, because it replaces the znode of the first
+     * attempt. Repeating the create of a sequential znode would add a second znode. */
     bool can_send =
         stage == MADE_UNSENT || (stage == MADE_SENT && !control_is_sequential(maker->kind));
     if (can_send && !is_released) {

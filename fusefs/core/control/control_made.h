@@ -3,29 +3,36 @@
 #define FUSEFS_CORE_CONTROL_CONTROL_MADE_H
 
 /*
- * Files that make znodes of other kinds:
+ * This module implements the files in the control directory .zk through which a program creates
+ * special kinds of znodes. Creating the file on the left creates the znode on the right, where D is
+ * any directory:
  *
- *      D/.zk/ephemeral/NAME              ephemeral D/NAME
- *      D/.zk/service/NAME                the same, from its first value on
- *      D/.zk/sequential/PREFIX           D/PREFIX0000000042
- *      D/.zk/ephemeral-sequential/PREFIX both
- *      D/.zk/container/NAME              container D/NAME, with null data
- *      D/.zk/ttl/SECONDS/NAME            D/NAME, deleted when it has not changed for so long
+ *      D/.zk/ephemeral/NAME                ephemeral znode D/NAME
+ *      D/.zk/service/NAME                  ephemeral znode D/NAME, created with its first value
+ *      D/.zk/sequential/PREFIX             sequential znode, such as D/PREFIX0000000042
+ *      D/.zk/ephemeral-sequential/PREFIX   znode that is both ephemeral and sequential
+ *      D/.zk/container/NAME                container D/NAME, with null data
+ *      D/.zk/ttl/SECONDS/NAME              D/NAME, deleted after SECONDS without a change
  *
- * Creating one creates the znode, always a new one: EEXIST if the name is taken. A sequential one and a service may come a
- * moment later, with their first bytes (struct control_deferred). Each write(2) is one setData of its bytes, wherever the
- * descriptor stands. Reading gives the name that was made, a line. An ephemeral znode is deleted when the last descriptor is
- * closed, by exit or kill too: a duplicate, a child's copy and what /proc/PID/fd opens again each hold it. If its session is
- * lost before, every read and write is ESTALE, unless it is a service (control_service.h).
+ * The znode is always a new one, so the call fails with EEXIST if the name is taken. A sequential
+ * znode or a service may be created a moment after the open, together with its first bytes (struct
+ * control_deferred). Each write(2) replaces the znode's value with one setData, regardless of the
+ * file offset. Reading the file returns the name of the created znode, followed by a newline.
  *
- * The znode is announced in this kernel as another client's: the caller's own system calls have
- * raised their events elsewhere.
+ * An ephemeral znode is deleted when the last descriptor is closed, even if that happens because
+ * the process exits or is killed. A duplicate, a child's copy and a descriptor that was opened
+ * through /proc/PID/fd each hold the znode, which means that they keep it alive. If the session is
+ * lost first, every read and write fails with ESTALE, unless the file is a service
+ * (control_service.h).
  *
- * The open file's inode is no znode's and no lookup finds it; its handles point to the
- * znode's, which counts them:
+ * The mount notifies the local kernel of the new znode as if another client had created it, because
+ * the caller's own system calls raise their inotify events below .zk.
  *
- *      inode "D/.zk/ephemeral/NAME"  <--handle->inode--  handle  --handle->node-->  inode "D/NAME"
- *      INODE_CONTROL_MADE                                                           holders
+ * The open file has its own inode, which belongs to no znode and which no lookup finds. Each of its
+ * handles also points to the znode's inode, which counts those handles in `holders`:
+ *
+ *      inode "D/.zk/ephemeral/NAME" <--handle->inode-- handle --handle->node--> inode "D/NAME"
+ *      INODE_CONTROL_MADE                                                       holders
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -41,84 +48,102 @@ struct op;
 struct request;
 struct value;
 
-/* Of an open file that stands for the znode which it has created. */
+/* The additional state of an open control file that represents the znode which it has created. */
 struct handle_made {
-    int64_t session_id; /* that owns its znode; 0: it is not ephemeral */
-    size_t cursor;      /* bytes of the name that have been read */
+    int64_t session_id; /* the session that owns the znode, or 0 if the znode is not ephemeral */
+    size_t cursor;      /* how many bytes of the znode's name the program has read */
 };
 
-/* Returns h->made, which it allocates for a new handle of an INODE_CONTROL_MADE. */
+/* Returns h->made, and allocates it first if necessary. The handle's inode must be of the kind
+ * INODE_CONTROL_MADE. */
 struct handle_made *control_made_part(struct handle *h);
 
-/* Carries out a CREATE in one of those directories (inode_is_maker), and answers the request. */
+/* Handles a CREATE request in a directory such as .zk/ephemeral or .zk/sequential (inode_is_maker),
+ * and replies to the request. */
 void control_make(struct request *r, const struct op *op, struct inode *maker);
 
-/* Opens a file that is held already, by way of /proc/PID/fd, and answers the request. */
+/* Handles an OPEN, through /proc/PID/fd, of a control file that already holds a znode, and replies
+ * to the request. */
 void control_made_reopen(struct request *r, const struct op *op, struct inode *made);
 
-/* Returns the inode of the znode that a made file stands for; NULL if its last descriptor is closed, or it has not been made. The
- * file's create is no longer deferred. */
+/* Returns the inode of the znode that was created through this control file. Returns NULL if the
+ * file's last descriptor has been closed, or if the znode has not been created. The file must not
+ * have a pending deferred create. */
 struct inode *control_made_node(const struct inode *made);
 
-/* ---- deferred creates ---------------------------------------------------------------------------------------------------- */
+/* ---- deferred creates ------------------------------------------------------------------------ */
 
 /*
- * The deferred create of a sequential or service znode. Its open elects nothing, so the znode is created by the
- * first write, with those bytes. It is created empty if its name is read first, or at the last close; an ephemeral one also
- * after half a second.
+ * The deferred create of a sequential znode or a service. Programs do not use the open of such a
+ * file to elect a winner, so the znode can be created later, by the first write and with the bytes
+ * of that write. The znode is created empty if the program first reads the name, or closes the last
+ * descriptor. An ephemeral znode is also created empty after half a second without a write.
  *
- * If the create fails, that write, read or close returns the error, and so do all later ones.
+ * If the create fails, the write, read or close that caused it returns the error, and so do all
+ * later calls.
  */
 struct control_deferred {
     struct list link; /* in core->creates->control, until the kernel has been notified */
-    uint64_t id;      /* of the request that opened it */
-    unsigned refs;    /* one while it is in that list, one while it is waited for its first bytes */
+    uint64_t id;      /* the id of the FUSE request that opened the file */
+    /* One reference while the struct is in core->creates->control, and one while the timer for the
+     * first write is running. */
+    unsigned refs;
     struct core *core;
-    struct handle *handle; /* referenced while it is in that list */
-    pid_t opener;          /* thread */
-    bool has_timer;        /* it is created even if the opener does nothing */
-    struct value *first;   /* counted; the bytes that it is made with; NULL: none */
-    bool is_sent;          /* or will never be */
-    bool is_closed;        /* its last descriptor is */
-    bool is_shown;         /* there is a znode, or will never be one */
-    bool has_predecessor;  /* it waits for another session's znode to expire */
-    int rc;                /* of the create */
-    struct list waiters;   /* of control_deferred_start, see wait_queue.h */
-    struct list lookers;   /* of control_deferred_wait */
+    struct handle *handle; /* referenced while this struct is in core->creates->control */
+    pid_t opener;          /* the thread that opened the file */
+    bool has_timer;        /* a timer creates the znode even if the program does nothing */
+    struct value *first;   /* reference-counted; the znode's initial data, or NULL */
+    bool is_sent;          /* the create request has been sent, or has been cancelled */
+    bool is_closed;        /* the file's last descriptor has been closed */
+    bool is_shown;         /* the znode exists, or the create has failed or been cancelled */
+    bool has_predecessor;  /* the create waits for another session's znode to expire */
+    int rc;                /* the result of the create */
+    struct list waiters;   /* callbacks from control_deferred_start; see wait_queue.h */
+    struct list lookers;   /* callbacks from control_deferred_wait */
 };
 
-/* Whether one has been sent and has no result yet, unless it waits for another session's znode to expire. */
+/* Returns true if any deferred create of a control file has been sent and has no result yet. A
+ * create that waits for another session's znode to expire does not count. */
 bool control_deferred_is_in_flight(const struct core *core);
 
-/* Cancels all that have not been sent. */
+/* Cancels all deferred creates of control files that have not been sent yet. */
 void control_deferred_stop(struct core *core);
 
-/* Sends the create, or joins the one in flight. done, which may be NULL, gets the result once the kernel has been notified. */
+/* Sends the create request, or waits for the request that is already in flight. The callback
+ * `done`, which may be NULL, receives the result after the kernel has been notified of the new
+ * znode. */
 void control_deferred_start(struct control_deferred *create, done_fn done, void *arg);
 
-/* Waits for the znode, without creating it. For an operation on its directory, which blocks the notification of the kernel
- * and so cannot wait for that. */
+/* Calls `done` as soon as the create has a result, or starts to wait for another session's znode.
+ * This function does not send the create. It serves operations on the znode's directory, which
+ * cannot wait until the kernel has been notified, because they block that notification
+ * themselves. */
 void control_deferred_wait(struct control_deferred *create, done_fn done, void *arg);
 
-/* ---- after a takeover ---------------------------------------------------------------------------------------------------- */
+/* ---- after a takeover ------------------------------------------------------------------------ */
 
-/* How far the znode of a made file has come. These numbers are saved. */
+/* The progress of a control file's create. These numbers are saved for a takeover, so they must not
+ * change. */
 enum made_stage {
-    MADE_NONE,   /* it is no such file, or its create has failed */
-    MADE_UNSENT, /* the create is deferred */
+    MADE_NONE,   /* the handle is not of a file that creates a znode, or its create has failed */
+    MADE_UNSENT, /* the create is deferred, and has not been sent yet */
     MADE_SENT,
-    MADE_SHOWN, /* the znode exists, and a release has not let it go */
-    MADE_HELD,  /* it exists, and is held until the release */
+    /* The znode exists, but the deferred create has not finished, so the handle still holds the
+     * znode even if it has been released. */
+    MADE_SHOWN,
+    MADE_HELD, /* the znode exists, and the handle holds it until the handle is released */
 };
 
 enum made_stage control_resume_stage(const struct handle *h);
 
-/* Gives a restored handle its operations, and its hold on a znode. */
+/* After a takeover, sets the handle_ops of a restored handle, and counts the handle as a holder of
+ * its znode if it held one. */
 void control_resume_build(struct handle *h, enum made_stage stage, bool is_released);
-/* Continues its create or its release. */
+/* After a takeover, continues the create or the release that the handle had in progress. */
 void control_resume(struct handle *h, enum made_stage stage, bool is_released);
 
-/* Deletes the ephemeral znode, if any, that an interrupted create of this name in the directory has left. */
+/* Deletes any ephemeral znode that an interrupted create of this name has left behind. `maker` is
+ * the subdirectory of .zk in which the file was being created. */
 void control_resume_forsake(struct core *core, struct inode *maker, const char *name);
 
 #endif

@@ -34,19 +34,22 @@ enum service_state { SERVICE_REGISTERED, SERVICE_DELETED, SERVICE_LOST, SERVICE_
 struct service {
     struct list link; /* in core->services */
     struct core *core;
-    unsigned refs;      /* one of made, one of the timer, one of an attempt */
-    struct inode *made; /* NULL: removed */
+    unsigned refs; /* one each for the inode `made`, a running timer and an attempt in flight */
+    struct inode *made; /* the service file's inode, or NULL after control_service_remove */
     enum service_state state;
-    struct value *value; /* counted; the last bytes; NULL: none */
+    struct value *value; /* reference-counted; the last written bytes, or NULL */
     bool has_timer;
-    bool may_have_remains; /* a previous daemon may have sent a create, whose znode no file holds */
+    /* True if a previous daemon may have sent a create, and so left a znode that no open file
+     * holds. */
+    bool may_have_remains;
     int retry_ms;
-    int logged_rc; /* the last failure that was logged since the loss */
+    int logged_rc; /* the last error that was logged since the znode was lost */
 
-    /* Of the attempt in flight. */
-    struct list waiters;   /* see wait_queue.h */
-    struct value *sent;    /* counted; the bytes that it stores */
-    struct inode *fetched; /* referenced; on the way to the directory; NULL: none */
+    /* The remaining fields belong to the attempt to recreate the znode that is in flight. */
+    struct list waiters; /* callbacks that wait for the result; see wait_queue.h */
+    struct value *sent;  /* reference-counted; the bytes that the attempt stores */
+    /* Referenced; the inode on the path to the service's directory that is being read, or NULL. */
+    struct inode *fetched;
 };
 
 static void service_unref(struct service *s)
@@ -57,7 +60,8 @@ static void service_unref(struct service *s)
     }
 }
 
-/* Returns one of the file's handles, which all hold the same znode; NULL if it has been closed. */
+/* Returns any handle of the service file, since all of them hold the same znode. Returns NULL if
+ * the file has been closed. */
 static struct handle *any_handle(const struct service *s)
 {
     return s->made && inode_is_open(s->made)
@@ -65,7 +69,8 @@ static struct handle *any_handle(const struct service *s)
                : NULL;
 }
 
-/* Returns the directory that the service is, or was last, meant for. It may be dead. */
+/* Returns the inode of the directory in which the service's znode is, was or will be. The directory
+ * may have been deleted. */
 static struct inode *directory_of(const struct handle *h)
 {
     return control_service_had_znode(h) ? h->node->parent : h->node;
@@ -92,7 +97,7 @@ static bool has_ended(const struct core *core, int64_t session_id)
     return is_replaced || session_id == core->expired_session_id;
 }
 
-/* ---- an attempt -------------------------------------------------------------------------------------------------------- */
+/* ---- an attempt to recreate the znode -------------------------------------------------------- */
 
 static void attempt_start(struct service *s);
 
@@ -105,7 +110,7 @@ static void on_retry(void *arg, bool is_due)
 {
     struct service *s = arg;
     s->has_timer = false;
-    /* Without a server the next connection starts it. */
+    /* If no server is reachable, the next connection will start the attempt instead. */
     if (is_due && any_handle(s) && s->state == SERVICE_LOST && can_create(s->core)) {
         attempt_start(s);
     }
@@ -147,7 +152,9 @@ static void attempt_end(void *arg, int rc)
 {
     struct service *s = arg;
     const struct handle *h = any_handle(s);
-    bool is_current = s->sent == s->value; /* a write may have been accepted meanwhile */
+    /* The value may have changed, because a write can be accepted while the attempt is in
+     * flight. */
+    bool is_current = s->sent == s->value;
     value_unref(s->sent);
     s->sent = NULL;
     set_state(s, rc == ZOK && is_current ? SERVICE_REGISTERED : SERVICE_LOST);
@@ -160,7 +167,8 @@ static void attempt_end(void *arg, int rc)
     service_unref(s);
 }
 
-/* Moves the file's handles from the lost znode, or from the directory, to the new one. */
+/* Makes the service file's handles hold the new znode instead of the lost znode or the
+ * directory. */
 static void hold_instead(struct service *s, struct inode *node, bool is_again)
 {
     list_for_each (l, &open_files_of(s->made)->handles) {
@@ -206,7 +214,8 @@ static void create_in(struct service *s, struct inode *dir)
     control_create(s->core, &spec, NULL, on_created, s);
 }
 
-/* Returns the first inode on the path that is not known to be a directory, or else the last one. */
+/* Walks the path through the cache. Returns the first inode that is not known to be a directory, or
+ * the last inode if all of them are directories. */
 static struct inode *walk(struct core *core, const char *path)
 {
     struct inode *inode = core->cache.table.root;
@@ -222,7 +231,8 @@ static struct inode *walk(struct core *core, const char *path)
 
 static void on_fetched(void *arg, int rc);
 
-/* Reads the directories on the path that the cache lacks, one by one, and creates the znode in the last. */
+/* Reads the uncached directories on the path one by one, and then creates the service's znode in
+ * the last directory. */
 static void find_directory(struct service *s, const char *path, const char *fetched_path)
 {
     struct core *core = s->core;
@@ -235,7 +245,9 @@ static void find_directory(struct service *s, const char *path, const char *fetc
         fetch_node(core, inode, on_fetched, s);
     } else if (inode->kind == INODE_FILE && inode->stat_known && !stat_is_ephemeral(&inode->stat) &&
                strcmp(inode->path, path) == 0) {
-        /* It has data and no children yet. Its first child would replace the inode, and so end the child's too. */
+        /* The parent znode appears as a file, because it has data and no children yet. Turn it into
+         * a directory now. Otherwise creating its first child would replace the parent's inode, and
+         * so kill the child's inode too. */
         cache_turn_into_dir(&core->cache, inode);
         s->fetched = inode_ref(core_find_path(core, path));
         fetch_node(core, s->fetched, on_fetched, s);
@@ -260,7 +272,7 @@ static void on_fetched(void *arg, int rc)
     core_unref(core, fetched);
 }
 
-/* Returns why the znode must not be recreated, or NULL. */
+/* Returns the reason why the znode must not be recreated, or NULL if it may be recreated. */
 static const char *find_obstacle(const struct service *s, const struct handle *h)
 {
     size_t bytes = (s->value ? s->value->len : 0) + control_create_acl_bytes(s->core);
@@ -283,7 +295,8 @@ static void on_directory_checked(void *arg, const struct zkc_result *result)
     }
     const char *obstacle = find_obstacle(s, h);
     if (control_service_had_znode(h) && !handle_is_lost(h) && s->value) {
-        /* The session has outlasted the outage, and only the bytes are new. */
+        /* The session has survived the outage, so the znode still exists and only needs the new
+         * bytes. */
         s->sent = value_ref(s->value);
         commit_announced(s->core, h->node, s->value->bytes, (int)s->value->len, NULL, attempt_end,
                          s);
@@ -298,8 +311,9 @@ static void on_directory_checked(void *arg, const struct zkc_result *result)
     }
 }
 
-/* The read is also a barrier: its reply follows those that revalidate the cache in a new session, which show whether the
- * directory is still the same. */
+/* Starts an attempt to recreate the znode, by checking that its directory exists. This read also
+ * acts as a barrier. Its reply arrives after the replies that revalidate the cache in a new
+ * session, which show whether the directory is still the same znode. */
 static void attempt_start(struct service *s)
 {
     const struct handle *h = any_handle(s);
@@ -309,7 +323,7 @@ static void attempt_start(struct service *s)
     zk_request_exists(s->core, directory_of(h)->path, 0, on_directory_checked, s);
 }
 
-/* ---- the loss ---------------------------------------------------------------------------------------------------------- */
+/* ---- detecting that the znode is lost -------------------------------------------------------- */
 
 static void note_loss(struct service *s)
 {
@@ -318,7 +332,8 @@ static void note_loss(struct service *s)
     s->logged_rc = ZOK;
 }
 
-/* Brings the state up to date with the session and the cache, and starts an attempt that is due. */
+/* Updates the service's state from the session and the cache, and starts an attempt to recreate the
+ * znode if one is due. */
 static void check(struct service *s)
 {
     const struct handle *h = any_handle(s);
@@ -327,9 +342,12 @@ static void check(struct service *s)
     }
     struct inode *dir = directory_of(h);
     bool is_expired = has_ended(s->core, h->made->session_id);
-    (void)control_need_state(dir); /* so that its end sets has_dead_made */
+    /* Give the directory a struct inode_made, so that its deletion sets has_dead_made. */
+    (void)control_need_state(dir);
     if (s->state == SERVICE_REGISTERED && (h->node->dead || is_expired)) {
-        control_service_set_value(s->made, h->node->value); /* it may have been written by path */
+        /* Keep the cached value, because a program may have written to the znode through its
+         * ordinary path. */
+        control_service_set_value(s->made, h->node->value);
         if (h->node->dead) {
             s->state = SERVICE_DELETED;
         } else {
@@ -353,7 +371,7 @@ void control_service_check_all(struct core *core)
     }
 }
 
-/* ---- the file ---------------------------------------------------------------------------------------------------------- */
+/* ---- the file -------------------------------------------------------------------------------- */
 
 static struct service *service_new(struct core *core, struct inode *made, enum service_state state)
 {
@@ -371,7 +389,8 @@ static struct service *service_new(struct core *core, struct inode *made, enum s
 void control_service_add(struct core *core, struct inode *made)
 {
     if (made->parent->kind == INODE_CONTROL_SERVICE && core->phase != CORE_CLOSED) {
-        check(service_new(core, made, SERVICE_REGISTERED)); /* it may have ended since the create */
+        /* Check immediately, because the znode or the session may have ended since the create. */
+        check(service_new(core, made, SERVICE_REGISTERED));
     }
 }
 
@@ -412,7 +431,9 @@ void control_service_remove(struct inode *made)
     struct service *s = control_state(made)->service;
     if (s) {
         const struct handle *h = any_handle(s);
-        /* The reply to a create in flight would end its znode, but a successor gets no reply. */
+        /* A create may have left a znode that no file holds. This daemon would delete the znode
+         * when the create's reply arrives, but after a takeover the next daemon would never get
+         * that reply. */
         bool may_leave_znode = s->may_have_remains || s->state == SERVICE_CREATING;
         if (h && may_leave_znode && s->core->phase != CORE_CLOSED) {
             control_forsake(s->core, directory_of(h), inode_name(made), false);
@@ -472,7 +493,7 @@ void control_service_restore(struct inode *made, struct value *first, done_fn do
     }
 }
 
-/* ---- metrics ----------------------------------------------------------------------------------------------------------- */
+/* ---- metrics --------------------------------------------------------------------------------- */
 
 static void count_service(struct hlink *link, void *arg)
 {
@@ -483,7 +504,7 @@ static void count_service(struct hlink *link, void *arg)
         open_files_of(made)->handles.next != &h->link || h->draft.error) {
         return;
     }
-    /* Offline, the mount has to assume that its session has expired. */
+    /* While the mount is offline, it must assume that its session has expired. */
     bool is_registered = control_service_had_znode(h) && !handle_is_lost(h) &&
                          !control_service_is_lost(made) && !h->core->session.is_offline;
     g->services++;

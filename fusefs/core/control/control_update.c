@@ -20,14 +20,16 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* How often a list is planned, if other clients keep changing its znodes before the multi. */
+/* The maximum number of attempts to apply a list, if other clients keep changing its znodes between
+ * the reads and the multi. */
 enum { TRIES_MAX = 20 };
 
-/* One fsync that applies a list. */
+/* The state of one fsync on .zk/update, which applies the written list of changes. */
 struct update {
     struct request r;
     struct handle *handle; /* referenced */
-    struct value *text;    /* counted; a copy of the list, which later writes cannot change */
+    /* Reference-counted; a copy of the list, which later writes cannot change. */
+    struct value *text;
     struct update_plan plan;
     size_t pending; /* reads in flight, plus one while they are being sent */
     int tries;
@@ -39,8 +41,9 @@ static void set_error(struct handle *h, int err)
     dirty_note(&h->dirty);
 }
 
-/* Logs the fault, and keeps its errno for each later fsync. A failed check is the normal outcome of
- * a race between two writers, so it is no warning. */
+/* Logs why the update has failed, and records the errno so that each later fsync returns it too. A
+ * failed check is the normal outcome of a race between two writers, so it is not logged as a
+ * warning. */
 static void refuse(struct handle *h, struct update_fault fault)
 {
     bool is_race = fault.err == ESTALE || fault.err == EEXIST;
@@ -84,8 +87,9 @@ static void on_cache_current(void *arg, int rc)
     }
 }
 
-/* The server has sent the watch events of the multi before its reply. So the mount shows the new
- * version once the reads and invalidations that those events have caused are done. */
+/* Waits until the mount shows the result of the multi. The server sends the multi's watch events
+ * before its reply, so it is enough to wait for the reads and invalidations that those events have
+ * caused. */
 static void await_cache(struct update *u)
 {
     for (int i = 0; i < u->plan.step_count; i++) {
@@ -112,7 +116,8 @@ static const char *explain_refusal(int rc)
     }
 }
 
-/* Returns the line of the step that the server has refused, or 0 if the server names none. */
+/* Returns the line number in the list of the operation that the server has refused, or 0 if the
+ * reply does not identify an operation. */
 static int find_refused_line(const struct update *u, const struct zkc_result *result)
 {
     for (int i = 0; result->results && i < u->plan.step_count; i++) {
@@ -145,7 +150,9 @@ static void on_multi(void *arg, const struct zkc_result *result)
     bool is_race = rc == ZBADVERSION || rc == ZNONODE || rc == ZNODEEXISTS;
     if (is_race && ++u->tries < TRIES_MAX) {
         update_plan_fini(&u->plan);
-        read_nodes(u); /* the new plan finds out whether one of the list's own checks has failed */
+        /* Read the znodes and plan again, which also shows whether one of the list's own checks has
+         * failed. */
+        read_nodes(u);
     } else {
         update_end(u, (struct update_fault){ is_race ? ESTALE : err, find_refused_line(u, result),
                                              explain_refusal(rc) });
@@ -166,7 +173,8 @@ static void send_multi(struct update *u)
         update_end(u, fault);
         return;
     }
-    /* From here on, neither a second fsync nor the next daemon may send the list. */
+    /* Record the list as sent, with an unknown outcome, so that neither a second fsync nor the next
+     * daemon sends it again. */
     draft_on_sent(&u->handle->draft);
     set_error(u->handle, EIO);
     zk_request_multi(u->r.core, u->plan.steps, u->plan.step_count, &u->r, on_multi, u);
@@ -182,7 +190,7 @@ static void end_read(struct update *u)
 static void on_value(void *arg, const struct zkc_result *result)
 {
     struct update_node *node = arg;
-    /* The mount shows an empty znode whose data it may not read as a file. */
+    /* If the mount may not read an empty znode's data, it treats the znode as a file. */
     node->kind = result->rc == ZOK && !result->value ? INODE_DIR : INODE_FILE;
     node->rc = result->rc == ZNOAUTH ? ZOK : result->rc;
     end_read(node->reader);
@@ -201,14 +209,16 @@ static void on_acl(void *arg, const struct zkc_result *result)
         node->kind = cache_kind_of(&u->r.core->cache, node->path, &node->stat);
     }
     if (node->rc == ZOK && node->kind == INODE_UNKNOWN) {
-        /* Only the value tells an empty directory, which has null data, from an empty file. */
+        /* Only the value distinguishes an empty directory, which has null data, from an empty
+         * file. */
         zk_request_get(u->r.core, node->path, 0, on_value, node);
     } else {
         end_read(u);
     }
 }
 
-/* Reads past the cache, because no watch reports a change of an ACL. */
+/* Parses the list, and reads the ACL and Stat of each znode that it involves. The reads bypass the
+ * cache, because no watch reports a change of an ACL. */
 static void read_nodes(struct update *u)
 {
     struct core *core = u->r.core;
@@ -266,8 +276,8 @@ static void update_fsync(struct request *r, struct handle *h)
     read_nodes(u);
 }
 
-/* Appends to the list, whatever the offset is. A list that was applied therefore cannot be written
- * over and sent again by accident. */
+/* Appends the written bytes to the list, regardless of the file offset. This ensures that a list
+ * that has been applied cannot be overwritten and sent again by accident. */
 static void update_write(struct request *r, struct handle *h, const struct op *op)
 {
     int err = h->draft.error;
@@ -280,8 +290,9 @@ static void update_write(struct request *r, struct handle *h, const struct op *o
     reply_write(r, err, op->size);
 }
 
-/* Reports a complete list that still needs its fsync, so that `cat list > update` does not seem to
- * succeed. It discards nothing, because the descriptor may have duplicates. */
+/* Makes close(2) fail with ECANCELED if a complete list has been written without an fsync, so that
+ * `cat list > update` does not appear to succeed. The list is not discarded, because the descriptor
+ * may have duplicates. */
 static void update_flush(struct request *r, struct handle *h)
 {
     int err = 0;

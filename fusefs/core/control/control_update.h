@@ -3,17 +3,19 @@
 #define FUSEFS_CORE_CONTROL_CONTROL_UPDATE_H
 
 /*
- * The control file D/.zk/update, which applies a list of checks and changes below D as one multi.
- * Writes collect the list in the handle's draft (its write buffer), and fsync applies it:
+ * This module implements the control file D/.zk/update, which applies a list of checks and changes
+ * below the directory D atomically, as one multi. Writes collect the list in the handle's draft
+ * (its write buffer), and fsync applies the list:
  *
  *      parse --> read each znode's ACL and Stat --> plan --> multi --> wait for the cache --> reply
  *                  ^                                           |
  *                  +--------- another client was faster -------+
  *
- * The mount does not enter the changes into its cache itself. It learns them from its watches, as
- * other hosts do, so watchers on this host get the same events as theirs.
+ * The mount does not enter the changes into its cache itself. It learns of them through its
+ * watches, as other hosts do, so watchers on this host get the same events as watchers elsewhere.
  *
- * The draft also records how far the list has come, so that a takeover preserves that:
+ * The draft's state also records the progress of the list, so that the progress survives a
+ * takeover:
  *
  *      dirty, no error    the list has not been sent
  *      error EIO          the multi is in flight, or its outcome is unknown

@@ -3,8 +3,9 @@
 #define FUSEFS_CORE_CONTROL_DATA_FILE_H
 
 /*
- * -o dir_data=NAME: D/NAME is a second name for D/.zk/data. It exists while D has data or the file is open. A child of D that
- * is called NAME takes precedence.
+ * This module implements the option dir_data=NAME, which shows the data of a directory D as the
+ * file D/NAME, in addition to D/.zk/data. The file exists while D has data or while the file is
+ * open. If D has a child znode called NAME, that child takes precedence.
  */
 #include <stdbool.h>
 
@@ -13,16 +14,20 @@ struct inode;
 struct op;
 struct request;
 
-/* Whether name in dir stands for the directory's data, whether or not the file exists. */
+/* Returns true if this name in dir refers to the directory's own data (option dir_data), whether or
+ * not that file currently exists. */
 bool data_file_is_name(const struct core *core, const struct inode *dir, const char *name);
 
-/* Returns the file of dir; NULL if it does not exist. A caller that keeps it beyond the step takes a reference. */
+/* Returns the inode of the file that shows dir's data, or NULL if that file does not exist. A
+ * caller that keeps the inode beyond the current step must take a reference. */
 struct inode *data_file_find(struct core *core, struct inode *dir);
 
-/* Answers a CREATE or MKNOD of the file. The directory's data are set when it is stored. */
+/* Handles a CREATE or MKNOD of the file that shows dir's data, and replies to the request. The
+ * directory's data do not change until the file is stored. */
 void data_file_create(struct request *r, const struct op *op, struct inode *dir);
 
-/* Answers an UNLINK of the file, which empties the directory's data. */
+/* Handles an UNLINK of the file that shows dir's data, by setting the directory's data to an empty
+ * value, and replies to the request. */
 void data_file_unlink(struct request *r, struct inode *dir);
 
 #endif

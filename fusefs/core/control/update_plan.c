@@ -19,7 +19,8 @@
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/read/perms.h"
 
-/* Upper bounds for the bytes on the wire that are neither a path, contents nor an ACL's text. */
+/* Upper bounds for the encoded size of one step and of one ACL entry, not counting paths, contents
+ * and the ACL's strings. */
 enum { STEP_OVERHEAD_BYTES = 25, ACL_ENTRY_OVERHEAD_BYTES = 12 };
 
 static const struct update_fault no_fault = { 0, 0, NULL };
@@ -36,8 +37,8 @@ static struct update_fault no_memory(void)
 
 /* ---- the nodes ------------------------------------------------------------------------------- */
 
-/* Returns the node of the first len bytes of the path, which it adds if necessary. Returns NULL if
- * memory is exhausted. */
+/* Returns the node whose path is the first len bytes of `path`, and adds that node if necessary.
+ * Returns NULL if memory is exhausted. */
 static struct update_node *get_node(struct update_plan *plan, struct update_node *parent,
                                     const char *path, size_t len)
 {
@@ -58,7 +59,8 @@ static struct update_node *get_node(struct update_plan *plan, struct update_node
     return node;
 }
 
-/* Refuses the names under which the mount would not show a znode. */
+/* Rejects a name that is too long or that the mount reserves, because the mount would not show a
+ * znode with such a name. */
 static struct update_fault check_name(const struct core *core, const char *name)
 {
     const struct fusefs_options *o = core->options;
@@ -72,7 +74,8 @@ static struct update_fault check_name(const struct core *core, const char *name)
     return no_fault;
 }
 
-/* Finds or adds the nodes from D down to the item's path, and stores the last one in *out. */
+/* Finds or adds a node for each component of the item's path below plan->dir, and stores the last
+ * node in *out. */
 static struct update_fault add_nodes(struct update_plan *plan, const struct update_item *item,
                                      struct update_node **out)
 {
@@ -111,7 +114,8 @@ struct update_fault update_plan_init(struct update_plan *plan, struct core *core
     }
     for (size_t i = 0; i < plan->list.count && !fault.err; i++) {
         fault = add_nodes(plan, &plan->list.items[i], &plan->targets[i]);
-        /* Each node stands for at least one path in the multi, or for a missing directory. */
+        /* Reject a huge list early. Each node accounts for at least one path in the multi, unless
+         * it is a missing directory. */
         if (!fault.err && plan->by_path.count > (size_t)core->options->max_data / 16) {
             fault = fault_of(EFBIG, "the list does not fit one request of max_data bytes");
         }
@@ -144,8 +148,9 @@ static struct metadata metadata_of(const struct update_plan *plan, const struct 
                            node->kind == INODE_DIR);
 }
 
-/* Whether no mode restricts the user. Without the option posix, all entries have the same owner and
- * permissions as the control file, which the kernel has checked. */
+/* Returns true if no mode needs to be checked for this user. That is the case for root, and also
+ * without the option posix, because all entries then have the same owner and permissions as the
+ * control file, which the kernel has checked. */
 static bool is_unrestricted(const struct update_plan *plan)
 {
     return plan->user.uid == 0 || !plan->core->options->posix;
@@ -156,8 +161,9 @@ static bool is_owner(const struct update_plan *plan, const struct update_node *n
     return is_unrestricted(plan) || metadata_of(plan, node).uid == plan->user.uid;
 }
 
-/* Whether the node's mode grants the user these S_IRWXO bits. A node that the list creates allows
- * everything, since ordinary calls could set its mode last. */
+/* Returns true if the node's mode grants the user these permissions (given as S_IRWXO bits). A node
+ * that the list itself creates allows everything, because with ordinary system calls the user could
+ * set its mode last. */
 static bool is_allowed(const struct update_plan *plan, const struct update_node *node,
                        unsigned wanted)
 {
@@ -165,8 +171,9 @@ static bool is_allowed(const struct update_plan *plan, const struct update_node 
            posix_surely_grants(metadata_of(plan, node), plan->user.uid, plan->user.gid, wanted);
 }
 
-/* Checks the directories from D down to dir, in the order of a path walk. So the fault reveals
- * nothing about the entries of a directory that the user may not search. */
+/* Checks that each directory from plan->dir down to `dir` exists and grants the wanted permissions.
+ * As in a path walk, the topmost failure is reported, so the error reveals nothing about the
+ * entries of a directory that the user may not search. */
 static struct update_fault check_way(const struct update_plan *plan, const struct update_node *dir,
                                      unsigned wanted)
 {
@@ -188,8 +195,9 @@ static struct update_fault check_way(const struct update_plan *plan, const struc
     return fault;
 }
 
-/* Whether this host has a file of that name, or in that directory, of which the ensemble knows
- * nothing yet. Such a file would hide the result of the update, or be lost by it. */
+/* Returns true if this host has an in-memory file or a deferred unlink at this path, or an
+ * in-memory file in a directory that the item deletes. The ensemble does not know about such a
+ * file, which would either hide the result of the update or be lost by it. */
 static bool has_local_state(const struct core *core, const struct update_item *item,
                             const char *path)
 {
@@ -205,7 +213,8 @@ static bool has_local_state(const struct core *core, const struct update_item *i
     return (inode && memfile_is(inode)) || deferred_unlink_czxid(core, path) != 0;
 }
 
-/* Checks what all verbs have in common: the way to the entry, its presence and its version. */
+/* Makes the checks that all verbs share: whether the user may reach the entry, whether the entry
+ * exists, and whether it has the expected mzxid. */
 static struct update_fault check_entry(const struct update_plan *plan,
                                        const struct update_item *item,
                                        const struct update_node *node)
@@ -243,7 +252,8 @@ static void add_step(struct update_plan *plan, const struct update_item *item, s
     plan->steps[plan->step_count++] = step;
 }
 
-/* Returns the step that the item and the node determine. It has the type of a check. */
+/* Returns a ZKC_STEP_CHECK step with the node's path and version and the item's contents. The
+ * caller changes the type if it needs another operation. */
 static struct zkc_step step_of(const struct update_item *item, const struct update_node *node)
 {
     return (struct zkc_step){ .type = ZKC_STEP_CHECK,
@@ -253,9 +263,9 @@ static struct zkc_step step_of(const struct update_item *item, const struct upda
                               .version = item->mzxid == UPDATE_ANY_MZXID ? -1 : node->version };
 }
 
-/* Changes the mzxid of each existing directory above the node, so that a reader of that directory
- * can notice the transaction. The version keeps the step from erasing data that a client has just
- * given the directory. */
+/* Adds steps that change the mzxid of each existing directory without data above the node, so that
+ * a reader of such a directory can notice the transaction. Each step checks the version, so that it
+ * cannot erase data that another client has just given the directory. */
 static void touch_parents(struct update_plan *plan, const struct update_item *item,
                           const struct update_node *node)
 {
@@ -271,7 +281,8 @@ static void touch_parents(struct update_plan *plan, const struct update_item *it
     }
 }
 
-/* Whether the list only creates one entry of D, and entries below that one. */
+/* Returns true if the list only creates one new entry in plan->dir, and further entries below that
+ * entry. */
 static bool creates_one_subtree(const struct update_plan *plan)
 {
     const struct update_node *top = plan->targets[0];
@@ -295,7 +306,8 @@ static struct update_fault plan_set(struct update_plan *plan, const struct updat
     if (metadata_of(plan, node).type != METADATA_PLAIN) {
         return fault_of(EINVAL, "the entry is a link or a special file");
     }
-    /* The owner of a read-only file could replace it by a rename. */
+    /* The owner may change even a read-only file, because the owner could also replace the file by
+     * a rename. */
     if (!is_owner(plan, node) && !is_allowed(plan, node, S_IWOTH)) {
         return fault_of(EACCES, "the mode of the file denies this user");
     }
@@ -321,7 +333,7 @@ static void plan_delete(struct update_plan *plan, const struct update_item *item
     node->presence = UPDATE_ABSENT;
 }
 
-/* Gives the new node the mode and owner that open or mkdir, and then chown, would give it. */
+/* Gives the new node the mode and owner that it would get from open or mkdir, followed by chown. */
 static struct update_fault choose_metadata(const struct update_plan *plan,
                                            const struct update_item *item, struct update_node *node)
 {
@@ -356,7 +368,8 @@ static struct update_fault choose_metadata(const struct update_plan *plan,
     return no_fault;
 }
 
-/* Makes the item's ACL the one to create the znode with. An empty ACL stands for the option acl. */
+/* Chooses the ACL with which the znode will be created, and stores it in item->acl. An empty ACL
+ * stands for the option acl=. */
 static struct update_fault choose_acl(const struct update_plan *plan, struct update_item *item,
                                       const struct update_node *node)
 {
@@ -368,8 +381,9 @@ static struct update_fault choose_acl(const struct update_plan *plan, struct upd
         return fault_of(EACCES, "the ACL has a masked digest, which would admit no client");
     }
     const struct former_acl *former = former_acl_find(core, node->path);
-    /* An ACL that binds only the process that removed the file may grant more than acl= does. So
-     * another thread neither inherits it nor drops it, and must state the ACL itself. */
+    /* A remembered ACL that applies only to the process that removed the file may grant more than
+     * acl= does. Another thread therefore may neither inherit that ACL nor silently drop it, and
+     * must specify an ACL in the list. */
     bool is_foreign = former && former->remover != 0 && former->remover != plan->user.thread;
     if (is_foreign && item->acl.count == 0) {
         return fault_of(EACCES, "another program has removed a protected file of that name; "
@@ -435,7 +449,8 @@ static size_t step_bytes(const struct core *core, const struct zkc_step *step)
     return bytes + (step->len > 0 ? (size_t)step->len : 0);
 }
 
-/* A server would close the connection for a request that is too large. */
+/* Checks that the multi fits into max_data bytes, because a server closes the connection if a
+ * request is too large. */
 static struct update_fault check_size(const struct update_plan *plan)
 {
     size_t bytes = REQUEST_OVERHEAD_BYTES;
@@ -463,8 +478,9 @@ struct update_fault update_plan_build(struct update_plan *plan)
         node->metadata = acl_metadata(&node->acl);
         node->version = node->stat.version;
     }
-    /* A reader of D cannot see half of one new subtree. Leaving D alone lets a user create a
-     * subtree in a directory whose ACL allows only that. */
+    /* If the list only creates one new subtree, a reader of plan->dir cannot see a partial result,
+     * so that directory's mzxid need not change. Omitting that step lets a user create a subtree in
+     * a directory whose ACL only allows creating children. */
     plan->dir->is_touched = creates_one_subtree(plan);
     for (size_t i = 0; i < plan->list.count; i++) {
         struct update_fault fault = plan_item(plan, &plan->list.items[i], plan->targets[i]);

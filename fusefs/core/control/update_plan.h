@@ -3,10 +3,11 @@
 #define FUSEFS_CORE_CONTROL_UPDATE_PLAN_H
 
 /*
- * Turns a list that was written to D/.zk/update (base/update_list.h) into the steps of one multi.
- * The kernel has only checked that the user may write the control file. So this module plays the
- * list on a model of the znodes that it names, and makes the checks that the kernel would have made
- * for ordinary calls. It sends no request: control_update.c fills in the model, and sends the steps.
+ * This module turns a list of changes that was written to D/.zk/update (base/update_list.h) into
+ * the steps of one multi. The kernel has only checked that the user may write to the control file.
+ * The module therefore simulates the list on a model of the znodes involved, and makes the
+ * permission checks that the kernel would have made for ordinary system calls. It sends no requests
+ * itself: control_update.c fills in the model, and sends the steps.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,24 +35,28 @@ enum update_presence {
     UPDATE_NEW,    /* an earlier item of the list creates the znode */
 };
 
-/* A znode that the list names, or a directory on the way from D to such a znode. */
+/* A znode that the list names, or a directory on the path to such a znode. The topmost node is the
+ * directory whose .zk/update was written. */
 struct update_node {
     struct hlink by_path;
     struct list link;           /* in update_plan.nodes */
-    struct update_node *parent; /* NULL for D */
-    void *reader;               /* belongs to the caller, for its requests */
+    struct update_node *parent; /* NULL for update_plan.dir */
+    void *reader;               /* for the caller's own use while it reads the znode */
 
-    /* The caller fills in these fields from its reads. */
+    /* The caller reads the znode from the server, and fills in the next four fields. */
     int rc; /* ZOK, ZNONODE, or why the znode could not be read */
     struct Stat stat;
     struct ACL_vector acl; /* owned */
     enum inode_kind kind;  /* INODE_FILE or INODE_DIR */
 
-    /* The state of the znode after the items that have been played so far. */
+    /* The remaining fields describe the znode after the list items that have been simulated so
+     * far. */
     enum update_presence presence;
     struct metadata metadata;
     int32_t version;
-    bool is_touched; /* a step sets the directory's null data, which changes its mzxid */
+    /* True if the directory needs no further step that sets its null data in order to change its
+     * mzxid. See touch_parents. */
+    bool is_touched;
 
     char path[];
 };
@@ -61,24 +66,29 @@ struct update_plan {
     struct update_user user;
     struct update_list list;
     struct htable by_path;
-    struct list nodes;            /* struct update_node, owned; a parent precedes its children */
-    struct update_node *dir;      /* D */
-    struct update_node **targets; /* owned array; the node of each item */
+    /* Owned list of struct update_node, in which a parent precedes its children. */
+    struct list nodes;
+    struct update_node *dir;      /* the directory whose .zk/update was written */
+    struct update_node **targets; /* owned array with the node for each item of the list */
 
-    struct zkc_step *steps; /* owned; they borrow their paths, contents and ACLs from the plan */
-    int *lines;             /* owned; for each step, the line that has caused it */
+    /* Owned array of the multi's steps, which borrow their paths, contents and ACLs from the
+     * plan. */
+    struct zkc_step *steps;
+    int *lines; /* owned; for each step, the number of the list's line that caused it */
     int step_count;
 };
 
-/* Parses the text, which must outlive the plan, and makes a node for each znode that must be read.
- * dir is the path of D. The caller calls update_plan_fini even after a fault. */
+/* Parses the text, which must outlive the plan, and adds a node for each znode that must be read.
+ * `dir` is the path of the directory whose .zk/update was written. The caller must call
+ * update_plan_fini even if this function fails. */
 struct update_fault update_plan_init(struct update_plan *plan, struct core *core,
                                      struct update_user user, const char *dir, const char *text,
                                      size_t len);
 void update_plan_fini(struct update_plan *plan);
 
-/* Checks the list against the nodes, and fills in the steps. It also records the ACLs of the files
- * that the list deletes (file/former_acl.h). Call it once, after every node has been read. */
+/* Checks the list against the state of its znodes, and fills in the steps of the multi. Also
+ * remembers the ACLs of the files that the list deletes (file/former_acl.h). Call this function
+ * once, after every node has been read. */
 struct update_fault update_plan_build(struct update_plan *plan);
 
 #endif
