@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes of options and logins that a saved state rules out. They are inferred from its objects, because 57638739 saved no options. */
+/* This file detects changes of options or credentials that would make it unsafe for a new daemon to
+ * take over a saved state. Most conflicts are inferred from the saved objects, because older
+ * daemons (as of commit 57638739) did not save their options. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +30,8 @@ static struct record node_record(const struct saved_state *s, uint64_t ino, stru
     return r;
 }
 
-/* depth ends a cycle in a damaged state. */
+/* Returns the path of a saved inode, which the caller frees. `depth` limits the recursion, in case
+ * a damaged state contains a cycle. */
 static char *path_of(const struct saved_state *s, uint64_t ino, int depth)
 {
     struct node_head head;
@@ -50,10 +53,12 @@ static bool is_queue_in(const char *queue, const char *dir, const char *chroot, 
     return is_same;
 }
 
-/* Whether lock_dir would put the file's queue elsewhere. The file may have been renamed since it was locked. */
+/* Returns true if the new daemon's lock_dir option would put the file's lock queue in a different
+ * place. The check allows for the file having been renamed since it was locked. */
 static bool moves_queue(const struct fusefs_options *options, const char *queue, const char *path)
 {
-    const char *chroot = options->hosts ? strchr(options->hosts, '/') : NULL; /* NULL: embedded */
+    /* The chroot is the path after the host list. options->hosts is NULL for an embedded server. */
+    const char *chroot = options->hosts ? strchr(options->hosts, '/') : NULL;
     char *dir = xstrndup(queue, (size_t)(name_base(queue) - queue - 1));
     char *beside = lock_name_queue(path);
     bool is_beside = strcmp(queue, beside) == 0;
@@ -79,7 +84,9 @@ static char *check_lock(const struct saved_state *s, const struct fusefs_options
     }
     char *path = path_of(s, head.inode, DEPTH_MAX);
     char *conflict = NULL;
-    if (options->session_timeout_ms < known->session_timeout_ms / 2) { /* see user.zk.lease */
+    /* A lock holder relies on the lease that it has read from user.zk.lease, which depends on the
+     * session timeout. */
+    if (options->session_timeout_ms < known->session_timeout_ms / 2) {
         conflict =
             xasprintf("session_timeout= cannot fall by more than half while %s is locked", path);
     } else if (!lock.sm.is_dir && moves_queue(options, head.queue, path)) {
@@ -90,7 +97,9 @@ static char *check_lock(const struct saved_state *s, const struct fusefs_options
     return conflict;
 }
 
-/* A file in memory gets acl= when it is stored, unless it has an ACL of its own. */
+/* Returns a message if the new options conflict with a file's unstored bytes, or NULL. A change of
+ * acl= conflicts with an in-memory file that has no ACL of its own, because that file gets acl=
+ * when it is stored. A lower max_data conflicts with bytes that would no longer fit. */
 static char *check_unstored(const struct saved_state *s, const struct fusefs_options *options,
                             const struct mount_predecessor *known, const struct saved_object *o)
 {
@@ -118,7 +127,8 @@ static char *check_unstored(const struct saved_state *s, const struct fusefs_opt
     return conflict;
 }
 
-/* Only a mount with -o posix reads the modes that are stored in the ensemble. */
+/* Returns true if the saved root inode has known metadata. That shows that the previous daemon used
+ * -o posix, because only such a mount reads the modes that are stored in the ensemble. */
 static bool has_stored_modes(const struct saved_state *s)
 {
     struct node_head head;
@@ -168,7 +178,7 @@ bool mount_was_read_only(const uint8_t *log, size_t len)
     return saved.is_read_only != 0;
 }
 
-/* ---- what a new login must be allowed ---------------------------------------------------------------------------------- */
+/* ---- the access that new credentials must have ----------------------------------------------- */
 
 struct accesses {
     struct saved_state state;

@@ -19,7 +19,8 @@
 
 #define FIELD(field) RECORD_FIELD(r, field)
 
-/* A kind is saved as its index here, so that the enum may change. New kinds go at the end. */
+/* An inode's kind is saved as its index in this table, so that enum inode_kind can be reordered.
+ * New kinds must go at the end. */
 static const enum inode_kind kinds[] = {
     INODE_UNKNOWN,
     INODE_FILE,
@@ -48,8 +49,9 @@ _Static_assert(KIND_COUNT == (int)INODE_CONTROL_UPDATE,
                "each other kind has a number in the state");
 _Static_assert(LOCK_SHARED == 0 && LOCK_FORM_COUNT == 3, "as the state has them");
 
-/* A daemon up to 0.5.0 refuses a state with an unknown kind. So D/.zk/update is saved with the kind
- * of D/.zk/acl, which rejects any list, and is recognised again by its name. */
+/* Writes or reads an inode's kind. Daemons up to 0.5.0 refuse a state that contains an unknown
+ * kind. The file .zk/update is therefore saved with the kind of .zk/acl, which would reject any
+ * update list in such a daemon, and is recognised by its name when it is read back. */
 static void format_kind(struct record *r, enum inode_kind *kind, const char *name)
 {
     enum inode_kind saved = *kind == INODE_CONTROL_UPDATE ? INODE_CONTROL_ACL : *kind;
@@ -80,7 +82,7 @@ void format_bytes(struct record *r, struct saved_bytes *b)
     b->bytes = record_bytes(r, b->bytes, &b->len);
 }
 
-/* ---- nodes ------------------------------------------------------------------------------------------------------------- */
+/* ---- nodes ----------------------------------------------------------------------------------- */
 
 static void format_stat(struct record *r, struct Stat *s)
 {
@@ -143,7 +145,8 @@ static void format_doubt(struct record *r, struct draft_doubt *doubt)
     }
 }
 
-/* The state has only the errno. */
+/* Writes or reads an error. Only the errno is saved, so the cause is derived from the errno when
+ * the record is read. */
 static void format_error(struct record *r, int *err, enum cause *cause)
 {
     *err = (int)record_number(r, *err);
@@ -168,7 +171,8 @@ static void format_memfile(struct record *r, struct memfile *s)
     FIELD(s->made_ms);
 }
 
-/* is_link: all that a state without these fields says of the type. */
+/* Writes or reads the fields for a file's type. An older state lacks these fields, and records only
+ * whether the file is a symbolic link, which the caller passes as is_link. */
 static void format_type(struct record *r, struct metadata *m, bool is_link)
 {
     FIELD(m->type);
@@ -182,7 +186,8 @@ static void format_type(struct record *r, struct metadata *m, bool is_link)
     }
 }
 
-/* The states are saved as flags. */
+/* Writes or reads what the kernel knows about the inode. The enum values are saved as separate
+ * flags. */
 static void format_kernel(struct record *r, struct inode_kernel *kernel)
 {
     if (record_number(r, kernel->create == CREATE_SKIPPED)) {
@@ -227,12 +232,14 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         format_memfile(r, inode->memfile);
     }
     FIELD(inode->metadata.unannounced);
-    /* The successor repeats an unfinished rescan. */
+    /* Save the zxid from which an unfinished rescan of the directory began, so that the next daemon
+     * repeats the rescan. */
     int64_t gap_zxid = record_number(r, watch_gap_oldest(&inode->dir.gaps));
     if (!r->log && gap_zxid > 0 && inode->dir.listing) {
         watch_gap_open(&inode->dir.gaps, inode->dir.listing, gap_zxid);
     }
-    /* Negated, since a state without this field does not rule them out. */
+    /* The flag is saved negated. An older state lacks this field, which then reads as 0, and must
+     * be assumed to have negative entries. */
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
     FIELD(inode->end.is_replaced);
     if (inode->memfile) {
@@ -248,7 +255,8 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         format_doubt(r, &inode->memfile->draft.doubt);
     }
     FIELD(inode->dir.is_quiet);
-    /* An open is saved only in a quiet directory. A successor assumes one of any other file. */
+    /* Whether a file was opened is saved only for files in a quiet directory (read/quiet.h). The
+     * next daemon assumes that every other file has been opened. */
     bool is_unopened = record_number(r, inode_is_in_quiet_dir(inode) && !inode->was_opened);
     if (!r->log) {
         inode->was_opened = !is_unopened;
@@ -267,7 +275,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     }
 }
 
-/* ---- open files -------------------------------------------------------------------------------------------------------- */
+/* ---- open files ------------------------------------------------------------------------------ */
 
 void format_file_head(struct record *r, struct file_head *head)
 {
@@ -297,7 +305,8 @@ static void format_reader(struct record *r, struct handle_reader *reader)
     FIELD(reader->has_filled_pages);
 }
 
-/* The draft's base is saved as flags. */
+/* Writes or reads the state of a handle's draft (write buffer). The enum draft->base is saved as
+ * separate flags. */
 static void format_write_state(struct record *r, struct draft *draft, struct handle_writer *writer)
 {
     bool is_whole = draft_is_whole(draft);
@@ -367,7 +376,8 @@ void format_file(struct record *r, struct handle *h)
     format_doubt(r, &h->draft.doubt);
     FIELD(h->reader.last_lock);
     FIELD(h->opener.failed_writer);
-    /* One is added, so that a state without these fields names no user instead of root. */
+    /* The ids are saved plus one. An older state lacks these fields, which then read as 0, and so
+     * yields the invalid id -1 instead of root. */
     h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
     h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
 }
@@ -384,7 +394,7 @@ void format_dir(struct record *r, struct dir_handle *d)
     FIELD(d->was_read);
 }
 
-/* ---- locks ------------------------------------------------------------------------------------------------------------- */
+/* ---- locks ----------------------------------------------------------------------------------- */
 
 void format_lock_head(struct record *r, struct lock_head *head)
 {

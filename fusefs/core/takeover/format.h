@@ -3,8 +3,11 @@
 #define FUSEFS_CORE_TAKEOVER_FORMAT_H
 
 /*
- * The fields of the records; each function writes or reads them (record.h). A head has what is needed to create the object, and
- * what is not simply one of its members. New fields go at the end of a record; any other change needs a new RECORD_VERSION.
+ * This module defines the fields of the records in which the mount's state is saved for a takeover.
+ * Each function either writes or reads its fields, depending on the record that it is given
+ * (record.h). A record begins with a head, which has the fields that are needed to create the
+ * object, and the fields that are not simply members of the object. New fields must go at the end
+ * of a record. Any other change requires a new RECORD_VERSION.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,25 +29,28 @@ struct saved_mount;
 enum saved_arming { SAVED_UNARMED, SAVED_TO_ARM, SAVED_ARMED, SAVED_ARMED_MANY };
 
 struct node_head {
-    uint64_t parent; /* 0: the root */
+    uint64_t parent; /* the parent's inode number, or 0 for the root */
     const char *name;
-    bool is_listed; /* the parent's listing has the name */
-    bool has_names; /* it has a listing itself, see RECORD_NAMES */
+    bool is_listed; /* the parent's listing contains this name */
+    bool has_names; /* the inode has a listing of its own; see RECORD_NAMES */
     enum inode_kind kind;
     bool is_dead;
     struct Stat stat;
-    bool is_refused; /* not even its Stat may be read */
+    bool is_refused; /* the mount may not even read the znode's Stat */
     enum saved_arming arming;
-    unsigned undelivered; /* see notify_undelivered */
+    unsigned undelivered; /* the inode's pending notifications; see notify_undelivered */
     bool has_times;
     bool has_memfile;
-    const char *acl;  /* of the memfile, as text; NULL: none */
-    int create_flags; /* of a new file: those of its open(2) */
+    const char *acl;  /* the ACL of an in-memory file as text, or NULL */
+    int create_flags; /* for a new file, the flags of the open(2) that created it */
     bool is_create_sent;
-    uint64_t
-        value; /* id of a RECORD_VALUE while it is open or dead, as it may be the only copy; 0: none */
+    /* The id of the RECORD_VALUE with the znode's data, or 0. The value of an open or deleted file
+     * is saved, because it may be the only copy. */
+    uint64_t value;
     bool is_sweeping;
-    bool has_perms; /* of a directory; without them a create could not be deferred */
+    /* True if `perms` is valid. A directory's permissions are saved because the next daemon could
+     * not defer a create without them. */
+    bool has_perms;
     unsigned perms;
 };
 
@@ -53,28 +59,28 @@ struct file_head {
     uint64_t node;
     bool is_writable;
     bool is_released;
-    uint64_t value; /* id of a RECORD_VALUE; 0: none */
+    uint64_t value; /* the id of the RECORD_VALUE that the handle holds, or 0 */
     int64_t mzxid;
     int32_t version;
-    uint64_t sent_value; /* the same, of the setData in flight */
+    uint64_t sent_value; /* the id of the RECORD_VALUE for the setData in flight, or 0 */
     const char *sent_guard;
     enum made_stage stage;
     enum service_stage service;
-    uint64_t service_value; /* id of a RECORD_VALUE, its last bytes; 0: none */
+    uint64_t service_value; /* the id of the RECORD_VALUE with a service's last bytes, or 0 */
 };
 
 struct dir_head {
     uint64_t dir;
-    uint64_t listing; /* id of a RECORD_LISTING; 0: none */
+    uint64_t listing; /* the id of the RECORD_LISTING that the open directory holds, or 0 */
 };
 
 struct lock_head {
     uint64_t inode;
-    uint64_t fh; /* 0: it is not held */
+    uint64_t fh; /* the handle that holds the lock, or 0 if the lock is not held */
     bool is_downgrading;
     const char *queue;
     const char *guid;
-    const char *names[3]; /* by enum lock_form */
+    const char *names[3]; /* the names of the lock's znodes, indexed by enum lock_form */
 };
 
 struct saved_bytes {
@@ -85,7 +91,9 @@ struct saved_bytes {
 
 void format_mount(struct record *r, struct saved_mount *m);
 void format_node_head(struct record *r, struct node_head *head);
-/* inode->times and inode->memfile exist if the head says so, and the listing is restored. poll_state is that of its open files. */
+/* Writes or reads the fields of an inode that follow its head. Before reading, the caller must
+ * restore the listing, and allocate inode->times and inode->memfile if the head says that they
+ * exist. poll_state is the field of that name in the inode's struct open_files. */
 void format_node(struct record *r, struct inode *inode, int64_t *poll_state);
 void format_file_head(struct record *r, struct file_head *head);
 void format_file(struct record *r, struct handle *h);

@@ -45,7 +45,7 @@ static void object_free(struct hlink *link, void *arg)
     free(o);
 }
 
-/* ---- one record -------------------------------------------------------------------------------------------------------- */
+/* ---- applying one record --------------------------------------------------------------------- */
 
 struct listing *saved_state_read_names(struct record *r)
 {
@@ -88,7 +88,8 @@ static void apply_node(struct saved_state *s, struct record *r)
     }
 }
 
-/* A buffer grows only by changed bytes, so there are no gaps. */
+/* Applies a saved range of changed bytes to the object's buffer. Every byte by which a buffer grows
+ * is saved as changed, so a range that would leave a gap means that the log is damaged. */
 static void apply_bytes(struct saved_object *o, struct record *r)
 {
     struct saved_bytes b = { 0 };
@@ -151,11 +152,12 @@ static void apply(struct saved_state *s, struct record *r)
         apply_name(s, r);
         break;
     default:
-        break; /* the I/O layer's, or optional in a later release */
+        /* The record belongs to the I/O layer, or is an optional record from a later release. */
+        break;
     }
 }
 
-/* ---- all of them ------------------------------------------------------------------------------------------------------- */
+/* ---- loading the whole log ------------------------------------------------------------------- */
 
 static void collect(struct hlink *link, void *arg)
 {

@@ -12,7 +12,9 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/takeover/takeover.h"
 
-/* The cache may have the change already as this mount's own, and the kernel raises no event for a call that fails. */
+/* Invalidates a name and raises its inotify event, if the cache shows that an interrupted operation
+ * did create or remove that name. Watchers would otherwise miss the change, because the cache may
+ * have recorded it as this mount's own, and the kernel raises no event for a call that fails. */
 static void announce(struct core *core, uint64_t ino, const char *name, bool was_to_exist)
 {
     struct inode_table *t = &core->cache.table;
@@ -45,7 +47,8 @@ static void announce_names(struct core *core, const struct op *op)
     }
 }
 
-/* The outcome is unknown, as after a connection loss that a read cannot resolve. */
+/* Fails an operation that the previous daemon had begun with EIO. The operation's outcome is
+ * unknown, as after a lost connection when reading the znode back does not settle it. */
 static void fail(struct request *r, const struct op *op)
 {
     struct inode *inode = inode_find(&r->core->cache.table, op->ino);
@@ -59,7 +62,8 @@ static void fail(struct request *r, const struct op *op)
     announce_names(r->core, op);
 }
 
-/* The handle of a file knows what has been sent, and has resumed it (commit_resume). */
+/* A write, flush or fsync of an ordinary file can safely run again, because its handle records what
+ * was sent and has already resumed that request (commit_resume). Any other operation fails. */
 void takeover_repeat(struct request *r, const struct op *op)
 {
     bool stores = op->kind == OP_WRITE || op->kind == OP_FLUSH || op->kind == OP_FSYNC;
@@ -70,9 +74,11 @@ void takeover_repeat(struct request *r, const struct op *op)
     }
 }
 
-/* ---- the predecessor --------------------------------------------------------------------------------------------------- */
+/* ---- the predecessor ------------------------------------------------------------------------- */
 
-/* As for a signal: a request with an earlier change cannot start again. */
+/* Returns true if the FUSE request's pending ZooKeeper write may be cancelled. As with cancellation
+ * by a signal, it must be the request's only write, because a request that has already changed
+ * something cannot be run again from the start. */
 static bool can_withdraw(const struct request *r)
 {
     return r->kind == REQUEST_CHANGES && r->changes == 1 && r->open_change != 0;

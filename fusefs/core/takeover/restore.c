@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Restoring has two passes. The first builds all objects and has no effects; the second resumes what they were doing. */
+/* This file restores the mount's state after a takeover, in two phases. The first phase builds all
+ * objects, and has no outside effects. The second phase resumes the work that the objects had in
+ * progress. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,10 +44,10 @@ struct restore {
     struct core *core;
     struct saved_state state;
     bool is_damaged;
-    bool has_new_names; /* control_name or dir_data may have changed */
+    bool has_new_names; /* the option control_name or dir_data may have changed */
 };
 
-/* Notes a failed check, and returns the condition. */
+/* Marks the saved state as damaged if the condition is false. Returns the condition. */
 static bool expect(struct restore *x, bool condition)
 {
     x->is_damaged = x->is_damaged || !condition;
@@ -64,7 +66,8 @@ static void *find_restored(struct restore *x, enum record_type type, uint64_t id
     return o && expect(x, o->restored) ? o->restored : NULL;
 }
 
-/* Returns a new reference; NULL for id 0. */
+/* Returns a new reference to the saved value with this id. Returns NULL if the id is 0 or the value
+ * is missing. */
 static struct value *get_value(struct restore *x, uint64_t id)
 {
     struct saved_object *o = id ? find(x, RECORD_VALUE, id) : NULL;
@@ -78,7 +81,7 @@ static struct value *get_value(struct restore *x, uint64_t id)
     return o ? value_ref(o->value) : NULL;
 }
 
-/* Fills a draft of which only the length has been restored. */
+/* Copies the saved bytes into a draft (write buffer) whose length has already been restored. */
 static void build_draft(struct restore *x, const struct saved_object *o, struct draft *draft)
 {
     if (!expect(x, draft->len <= o->bytes.len && draft->doubt.len <= draft->len)) {
@@ -88,7 +91,7 @@ static void build_draft(struct restore *x, const struct saved_object *o, struct 
     draft->cap = draft->len;
 }
 
-/* ---- building ---------------------------------------------------------------------------------------------------------- */
+/* ---- building -------------------------------------------------------------------------------- */
 
 static void build_memfile(struct restore *x, const struct saved_object *o, struct inode *inode,
                           const char *acl)
@@ -127,7 +130,8 @@ static struct inode *add_inode(struct core *core, struct inode *parent, uint64_t
     return inode;
 }
 
-/* The inode is referenced until the end of the restore. */
+/* Builds the inode of a saved object, after building its ancestors. The inode stays referenced
+ * until the end of the restore. */
 static void build_node(struct restore *x, struct saved_object *o)
 {
     struct inode_table *t = &x->core->cache.table;
@@ -156,14 +160,18 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
     if (!inode->memfile) {
-        memfile_free(t, inode); /* 0.2.0 left the kind of a dead one */
+        /* Version 0.2.0 kept the kind INODE_MEMFILE for a deleted file whose bytes were already
+         * freed. */
+        memfile_free(t, inode);
     }
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     format_node(&r, inode, &o->poll_state);
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
     }
-    /* An open file has its own reference, and a deleted one is reached only through its descriptors. */
+    /* With new credentials, the saved value of an existing znode must not enter the cache. An open
+     * file has its own reference to its value, and a deleted file can be reached only through its
+     * descriptors. */
     if (!x->core->takeover->has_other_login || head.is_dead) {
         inode->value = get_value(x, head.value);
     }
@@ -173,18 +181,21 @@ static void build_node(struct restore *x, struct saved_object *o)
         t->value_bytes += inode->value->len;
         cache_touch_value(&x->core->cache, inode);
     }
-    inode->dir.is_listing_used = true; /* it may have been */
+    /* Assume that the kernel has used the listing, because this flag is not saved. */
+    inode->dir.is_listing_used = true;
     inode->dir.deletions.cversion = head.stat.cversion;
     if (head.arming >= SAVED_ARMED) {
         inode->watch.below = head.arming == SAVED_ARMED ? WATCH_ARMED : WATCH_ARMED_MANY;
     }
     if (head.arming == SAVED_ARMED_MANY && !inode->dir.is_quiet) {
-        inode_need_tree_watch(inode)->is_requested = true; /* for rescan.h */
+        /* The rescan of a large directory (rescan.h) depends on this flag. */
+        inode_need_tree_watch(inode)->is_requested = true;
     }
     expect(x, !r.is_damaged);
 }
 
-/* Makes id the next fh, and returns the last one that is in use. */
+/* Arranges that the next new handle gets `id` as its fh. Returns the highest fh in use, which the
+ * caller must put back into core->last_fh afterwards. */
 static uint64_t begin_fh(struct core *core, uint64_t id)
 {
     uint64_t last_fh = core->last_fh > id ? core->last_fh : id;
@@ -192,7 +203,7 @@ static uint64_t begin_fh(struct core *core, uint64_t id)
     return last_fh;
 }
 
-/* Later locks must get greater numbers than the saved ones. */
+/* Advances the counter of locks to a saved lock number, so that later locks get greater numbers. */
 static void note_lock_number(struct core *core, uint64_t number)
 {
     if (number > core->lockers->count) {
@@ -227,11 +238,14 @@ static void build_file(struct restore *x, struct saved_object *o)
     inode->open->poll_state = saved_state_find(&x->state, RECORD_NODE, head.inode)->poll_state;
     o->restored = h;
     format_file(&r, h);
-    h->commit.cause = CAUSE_BEFORE_TAKEOVER; /* in case its close has already failed */
+    /* This cause is logged if the file's close had already failed in the previous daemon. */
+    h->commit.cause = CAUSE_BEFORE_TAKEOVER;
     note_lock_number(core, h->reader.last_lock);
     handle_note_writer(h);
     if (h->is_writable && memfile_is_new(inode)) {
-        handle_fail(h, draft_failure(&h->draft)); /* 0.2.0 saved another error for the file */
+        /* Copy the handle's error to the new file, for which version 0.2.0 saved a different
+         * error. */
+        handle_fail(h, draft_failure(&h->draft));
     }
     build_draft(x, o, &h->draft);
     h->value = get_value(x, head.value);
@@ -292,7 +306,7 @@ static void build_mount(struct restore *x, struct saved_object *o)
     x->has_new_names = m.own_names != takeover_hash_own_names(x->core);
 }
 
-/* ---- resuming ---------------------------------------------------------------------------------------------------------- */
+/* ---- resuming -------------------------------------------------------------------------------- */
 
 static struct node_head head_of(const struct saved_object *o)
 {
@@ -320,7 +334,7 @@ static void resume_file(struct restore *x, struct saved_object *o)
         commit_resume(h, get_value(x, head.sent_value), head.sent_guard);
     }
     if (h->poll && h->poll->kernel_id) {
-        /* The kernel polls again, which gives this process a poll handle. */
+        /* Wake the poll, so that the kernel polls again and gives this daemon a poll handle. */
         action_add(x->core,
                    &(struct action){ .kind = ACTION_WAKE_POLL, .number = h->poll->kernel_id });
     }
@@ -355,7 +369,9 @@ static void resume_lock(struct restore *x, struct saved_object *o)
     lock_resume(core, l, head.is_downgrading);
 }
 
-/* An inode's end comes after its creation and after the ends of its children, and before the creation of its successor. */
+/* Queues the notifications that the previous daemon had not delivered, in three passes. The
+ * deletion of an inode must be reported after its creation and after the deletions of its children,
+ * but before the creation of a new inode with the same name. */
 static void resume_notifications(struct restore *x)
 {
     const struct saved_state *s = &x->state;
@@ -371,7 +387,8 @@ static void resume_notifications(struct restore *x)
     }
 }
 
-/* The kernel may have cached the name as absent, for ever. */
+/* Invalidates the kernel's entry for a name that has no inode, because the kernel may have cached
+ * the name as absent with no expiry. */
 static void invalidate_name(struct core *core, struct inode *dir, const char *name)
 {
     struct inode_table *t = &core->cache.table;
@@ -421,7 +438,8 @@ static void resume_node(struct restore *x, struct saved_object *o)
             refetch_listed(core, inode);
         }
     }
-    /* An invalidation may have been lost. The scan repeats those of all other inodes. */
+    /* The previous daemon may have left an invalidation unsent. The background scan repeats the
+     * invalidations for znodes whose Stat is known, so only the other inodes need one here. */
     if (!inode_is_znode(inode) || !inode->stat_known) {
         notify_on_change(core, CHANGE_ATTR, inode);
     }
@@ -447,7 +465,9 @@ static void resume(struct restore *x)
     for_each(x, RECORD_NODE, resume_create);
     for_each(x, RECORD_FILE, resume_file);
     for_each(x, RECORD_LOCK, resume_lock);
-    lock_on_state(x->core, ZKC_DOUBTFUL); /* the session may have expired during the gap */
+    /* Treat all locks as in doubt, because the session may have expired while no daemon was
+     * running. */
+    lock_on_state(x->core, ZKC_DOUBTFUL);
     resume_notifications(x);
     for_each(x, RECORD_NODE, resume_node);
     for_each(x, RECORD_NODE, let_go);

@@ -28,9 +28,10 @@
 #include "fusefs/core/tree/listing.h"
 #include "fusefs/options/options.h"
 
-/* ---- bytes and names --------------------------------------------------------------------------------------------------- */
+/* ---- bytes and names ------------------------------------------------------------------------- */
 
-/* Gives a shared object a new id unless the log has it. Returns whether it has to be saved. */
+/* Returns true if a shared value or listing must be written to the log, and in that case assigns it
+ * a new id. Returns false if the current copy of the state already contains it. */
 static bool needs_saving(struct takeover *t, uint64_t *id)
 {
     if (*id > t->first_shared) {
@@ -75,7 +76,7 @@ static void save_bytes(struct record_log *log, enum record_type type, uint64_t i
     *unsaved = (struct dirty_range){ 0, 0 };
 }
 
-/* ---- objects ----------------------------------------------------------------------------------------------------------- */
+/* ---- objects --------------------------------------------------------------------------------- */
 
 static bool is_listed(const struct inode *dir, const char *name)
 {
@@ -91,7 +92,8 @@ static enum saved_arming arming_of(const struct inode *dir)
     return is_wanted ? SAVED_TO_ARM : SAVED_UNARMED;
 }
 
-/* acl keeps the text that the head points to. */
+/* Saves the changed bytes of an in-memory file, and fills in the file's fields of `head`. The
+ * buffer `acl` holds the text that head->acl points to. */
 static void save_memfile(struct record_log *log, struct memfile *s, struct node_head *head,
                          struct buf *acl)
 {
@@ -110,13 +112,16 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
     }
 }
 
-/* Whether a successor arms the directory again, or need not know each of its entries. */
+/* Returns true if the directory's unread children may be left out of the saved state. That is safe
+ * if the next daemon will set watches on all children again (arm the directory), or if the
+ * directory has too many children to watch each one. */
 static bool allows_placeholders(const struct inode *dir)
 {
     return watch_is_arming(dir->watch) || watch_has_too_many(dir->watch);
 }
 
-/* Whether the inode only stands for a name that is being read, and a successor can do without it. */
+/* Returns true if the inode only represents a name whose znode is still being read, and the next
+ * daemon does not need the inode. */
 static bool is_placeholder(const struct inode *inode)
 {
     return inode->saved_round == 0 && inode->kind == INODE_UNKNOWN && !inode->stat_known &&
@@ -124,7 +129,9 @@ static bool is_placeholder(const struct inode *inode)
            list_is_empty(&inode->children) && allows_placeholders(inode->parent);
 }
 
-/* A successor would not read the children of an armed directory that it does not know. */
+/* Marks the directory's children that have never been saved, so that they are saved now. Once a
+ * directory is armed (all its children are watched), the next daemon would not read children that
+ * are missing from the state. */
 static void mark_placeholders(struct inode *dir)
 {
     dir->dir.has_placeholders = false;
@@ -146,7 +153,9 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     if (inode->dir.has_placeholders && !allows_placeholders(inode)) {
         mark_placeholders(inode);
     }
-    if (inode->saved_round != core->takeover->round) { /* its earlier records will be dropped */
+    /* On an inode's first save in a new copy of the state, save its whole listing and bytes again,
+     * because its earlier records will be dropped. */
+    if (inode->saved_round != core->takeover->round) {
         inode->saved_round = core->takeover->round;
         inode->dir.is_listing_saved = false;
         if (inode->memfile) {
@@ -187,7 +196,8 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     record_end(&r);
     buf_fini(&acl);
 
-    /* Later changes of the listing are in the records of its entries. */
+    /* The whole listing is saved only once. Later changes to it are saved in the records of the
+     * individual entries. */
     if (inode->dir.listing && !inode->dir.is_listing_saved) {
         save_names(log, RECORD_NAMES, inode->ino, inode->dir.listing);
     }
@@ -197,7 +207,9 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
 static void save_file(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct handle *h = list_entry(mark, struct handle, dirty);
-    /* The kernel has the pages of the version that a cached reader has just left, and may never get the reply. */
+    /* A handle that reads through the page cache may have just switched to a new version while the
+     * kernel still has pages of the old version. Save the old version then, because the kernel may
+     * never get the reply that announces the switch. */
     struct value *value = page_cache_may_revert(h) ? h->cached->left : h->value;
     struct file_head head = { .inode = h->inode->ino,
                               .node = h->node->ino,
@@ -309,7 +321,7 @@ static void save_mount(struct core *core, struct record_log *log)
     }
 }
 
-/* ---- the whole state --------------------------------------------------------------------------------------------------- */
+/* ---- the whole state ------------------------------------------------------------------------- */
 
 static void mark_file(struct hlink *link, void *arg)
 {
@@ -323,7 +335,8 @@ void takeover_begin_copy(struct core *core)
 {
     core->takeover->round++;
     core->takeover->own_names = takeover_hash_own_names(core);
-    core->takeover->saved.is_read_only = -1; /* which differs from every state */
+    /* No real state has this value, so the next save writes a new RECORD_MOUNT. */
+    core->takeover->saved.is_read_only = -1;
     inode_scan_begin(&core->cache.table, SCAN_SAVE);
     struct htable_walk walk;
     htable_walk_begin(&core->files, &walk);

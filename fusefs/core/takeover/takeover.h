@@ -3,16 +3,20 @@
 #define FUSEFS_CORE_TAKEOVER_TAKEOVER_H
 
 /*
- * What a successor needs in order to continue the mount (docs/dev/takeover.md). After each step the objects that it has
- * marked (dirty.h) are appended to a log, in which the last record of an object counts.
+ * In a takeover, a new daemon (the successor) continues the mount of a previous daemon (the
+ * predecessor) without unmounting. This module saves and restores the state that the successor
+ * needs (docs/dev/takeover.md). After each step of the core, the objects that the step has marked
+ * as changed (dirty.h) are appended to a log. The last record of each object in the log is the one
+ * that counts.
  *
- *      format.c    the fields of each record
- *      save.c      objects to records
- *      load.c      the log to the last record of each object
- *      restore.c   records to objects; resumes what was in flight
- *      repeat.c    FUSE requests that the predecessor had begun
+ *      format.c    defines the fields of each record
+ *      save.c      writes objects to the log as records
+ *      load.c      reduces the log to the last record of each object
+ *      restore.c   rebuilds the objects from the records, and resumes the work that was in flight
+ *      repeat.c    handles FUSE requests that the predecessor had begun
  *
- * Watches, ACLs and the values of closed files are not saved. The successor reads them again, as after a lost session.
+ * Watches, ACLs and the values of closed files are normally not saved. The successor reads them
+ * again, as it would after losing its session.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,39 +33,51 @@ struct saved_mount {
     int64_t session_changes;
     int64_t expired_session_id;
     int64_t is_read_only;
-    int64_t own_names; /* see takeover_hash_own_names; 0: unknown */
+    int64_t own_names; /* the result of takeover_hash_own_names, or 0 if unknown */
 };
 
 struct takeover {
-    struct saved_mount saved; /* as the log has it */
-    /* Values and listings are saved once, under a number. Those up to first_shared are no longer in the log. */
+    struct saved_mount saved; /* the fields of the last RECORD_MOUNT in the log */
+    /* Values and listings can be shared between objects, so each is saved only once, under an id.
+     * last_shared is the last id that was assigned. An object whose id is at most first_shared must
+     * be saved again, because its record precedes the latest copy of the whole state. */
     uint64_t first_shared;
     uint64_t last_shared;
-    bool saves_values; /* of closed files too, see takeover_leave */
-    int64_t own_names; /* of this daemon; 0 until the first save */
-    bool has_other_login; /* see mount_saved */
-    unsigned round; /* counts the copies of the whole state that were begun */
+    bool saves_values; /* the values of closed files are saved too; see takeover_leave */
+    int64_t own_names; /* this daemon's takeover_hash_own_names; 0 until the first save */
+    /* This daemon logs in with different credentials than the previous daemon did. See
+     * mount_saved. */
+    bool has_other_login;
+    unsigned round; /* how many copies of the whole state have been started */
 };
 
-/* Returns a hash of the names that the options add to each directory. */
+/* Returns a hash of the names that the mount adds to each directory, which the options control_name
+ * and dir_data set. */
 int64_t takeover_hash_own_names(const struct core *core);
 
-/* Begins a new copy of the whole state, which the next calls of takeover_save append, a few hundred inodes each. */
+/* Starts a new copy of the whole state. The following calls of takeover_save append that copy to
+ * the log, a few hundred inodes at a time. */
 void takeover_begin_copy(struct core *core);
 
-/* Appends what has changed since the last call and a part of that copy, or else the whole state at once. */
+/* Appends to the log the objects that have changed since the last call, and the next part of any
+ * copy that takeover_begin_copy has started. If is_whole is true, appends the whole state at
+ * once. */
 void takeover_save(struct core *core, struct record_log *log, bool is_whole);
 
-/* Rebuilds the state of a new core from its predecessor's log. False if that is damaged; the core can then only be stopped. */
+/* Rebuilds the state of a new core from the previous daemon's log. Returns false if the log is
+ * damaged, in which case the caller can only stop the core. */
 bool takeover_restore(struct core *core, const uint8_t *log, size_t len);
 
-/* Prepares for a planned exit. It withdraws the changes that wait for a connection, so that the successor can run their requests from
- * the start. During an outage the cached values are saved too, because the successor could not read them again. */
+/* Prepares for a planned exit of the daemon. Cancels the ZooKeeper writes that still wait for a
+ * connection, so that the next daemon can run their FUSE requests from the start. During an outage,
+ * the cached values are saved too, because the next daemon could not read them again. */
 void takeover_leave(struct core *core);
-/* Whether such a withdrawal has no reply yet. */
+/* Returns true if a FUSE request still waits for a write of the kind that takeover_leave tries to
+ * cancel. */
 bool takeover_is_withdrawing(const struct core *core);
 
-/* Runs an operation with op.is_begun, without repeating its effects. */
+/* Handles a FUSE operation that the previous daemon had already begun (op.is_begun), without
+ * repeating its effects. */
 void takeover_repeat(struct request *r, const struct op *op);
 
 #endif
