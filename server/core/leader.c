@@ -278,7 +278,7 @@ void leader_on_tick(struct zab *z)
     if (z->now_ms >= l->next_review_ms) {
         l->next_review_ms = z->now_ms + z->config.tick_time_ms / 2;
         zab_sole_invite(z);
-        zab_fork_ask_again(z);
+        zab_divergence_ask_again(z);
         leader_heed_wishes(z);
     }
 }

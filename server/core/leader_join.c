@@ -29,7 +29,7 @@ static void send_leaderinfo(struct zab *z, struct handler *h)
     if (h->understands_handover) {
         zab_print_identity(z, &data);
         zab_print_lineage(z, &data);
-        zab_fork_print_leaderinfo(z, &data);
+        zab_divergence_print_leaderinfo(z, &data);
     }
     leader_send(z, h->link, ZAB_LEADERINFO, zxid_make(z->leader.epoch, 0),
                 (struct slice){ data.data, (int32_t)data.len });
@@ -85,7 +85,8 @@ static bool knows_latest_epoch(const struct zab *z)
  * as a restore does (D4). So does a sole voter that has left its members (F17). */
 static int64_t choose_epoch(const struct zab *z, int64_t highest)
 {
-    if (z->ensemble.fork.stage == FORK_STANDALONE && z->ensemble.active->voter_count == 1) {
+    if (z->ensemble.divergence.stage == DIVERGENCE_STANDALONE &&
+        z->ensemble.active->voter_count == 1) {
         return clock_epoch_to_force(highest, z->wall_ms);
     }
     return knows_latest_epoch(z) ? highest + 1 : clock_epoch_after(highest, z->wall_ms);
@@ -505,7 +506,7 @@ void leader_activate(struct zab *z)
         l->next_zxid = zxid_make(l->epoch, 1);
     }
     history_commit(&z->history, z->history.logged_zxid);
-    zab_fork_on_established(z);
+    zab_divergence_on_established(z);
     leader_activate_config(z);
     zab_serve(z, l->epoch);
     leader_send_held_uptodate(z);

@@ -56,7 +56,7 @@ static void yield(struct zab *z)
     struct ensemble *e = &z->ensemble;
     discard(z, "another member has an unrelated database, and this one has no users' znodes");
     if (quorum_config_votes(e->wanted) != quorum_config_votes(e->active)) {
-        e->fork.stage = FORK_NONE;
+        e->divergence.stage = DIVERGENCE_NONE;
         ensemble_see(e, e->wanted);
         ensemble_activate(e);
         zab_add(z, ZAB_DO_CONFIG);
@@ -66,7 +66,7 @@ static void yield(struct zab *z)
 static void tell_unrelated(struct zab *z, int64_t sid)
 {
     zab_add(z, ZAB_DO_TELL_UNRELATED)->sid = sid;
-    zab_fork_on_unrelated(z);
+    zab_divergence_on_unrelated(z);
 }
 
 static enum identity_verdict judge(const struct zab *z, const struct identity *other, bool leads)

@@ -243,11 +243,11 @@ int node_read_epochs(struct world *w, struct node *n, const struct recovery *sta
 int node_leave_members(struct node *n, const struct recovery *state, struct epochs *out)
 {
     const struct fsops *fs = fake_fs_ops(n->fs);
-    struct fork fork;
+    struct divergence divergence;
     *out = (struct epochs){ 0 };
     int rc = epochs_read_accepted(fs, version_dir, &out->accepted);
     if (rc == 0 && member_record_find_sole(fs, version_dir) != SOLE_MEMBER_SELF) {
-        rc = member_record_leave(fs, version_dir, state->tree, &fork);
+        rc = member_record_leave(fs, version_dir, state->tree, &divergence);
     }
     return rc;
 }
@@ -260,7 +260,7 @@ int node_recall_members(struct world *w, struct node *n)
         ensemble_init_alone(&n->ensemble, n->sid);
         return 0;
     }
-    n->ensemble.fork.stage = FORK_NONE; /* no dynamic file has these */
+    n->ensemble.divergence.stage = DIVERGENCE_NONE; /* no dynamic file has these */
     n->ensemble.has_yielded = false;
     if (!w->plan.is_reconfig_enabled) {
         ensemble_fini(&n->ensemble);

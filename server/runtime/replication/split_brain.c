@@ -53,7 +53,7 @@ static void ask(const struct zab *z, struct election_port *port, int64_t sid)
     const struct vote *v = &z->election.current;
     struct buf config = BUF_EMPTY;
     buf_append_str(&config, z->ensemble.active->message);
-    zab_fork_print_vote(z, &config);
+    zab_divergence_print_vote(z, &config);
     const struct notification question = {
         .state = STATE_LOOKING,
         .leader = v->leader,
@@ -105,7 +105,7 @@ void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64
 {
     warn_of_other_file(w, z, sid, n);
     /* Diverged histories have their own message and remedy. */
-    if (!zab_fork_is_refusing(z, clock_now_ms())) {
+    if (!zab_divergence_is_refusing(z, clock_now_ms())) {
         notice_second_leader(w, z, sid, n);
     }
 }

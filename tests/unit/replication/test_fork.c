@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ZAB-24: what counts as a write after a fork, and what a server does about the other side. */
+/* ZAB-24: what counts as a write after a divergence, and what a server does about the other side. */
 #include "tests/unit/zab_world.h"
 
 #include "common/xalloc.h"
@@ -104,16 +104,17 @@ static void test_F14_what_counts_as_a_write(void **state)
         commit(&f, ++zxid, (struct txn_step){ OP_CREATE, OLD_SESSION, "/old" });
         commit(&f, ++zxid, (struct txn_step){ OP_CREATE_CONTAINER, OLD_SESSION, "/container" });
         commit(&f, ++zxid, (struct txn_step){ EPHEMERAL, OLD_SESSION, "/lock" });
-        const struct fork_point point = fork_point_at(f.tree, zxid);
+        const struct divergence_point point = divergence_point_at(f.tree, zxid);
         for (int j = 0; j < STEPS_MAX && cases[i].steps[j].type != 0; j++) {
             commit(&f, ++zxid, cases[i].steps[j]);
         }
-        assert_int_equal(fork_has_writes(f.tree, &f.z.history, point, FORK_LOCKS_COUNT),
+        assert_int_equal(divergence_has_writes(f.tree, &f.z.history, point, DIVERGENCE_LOCKS_COUNT),
                          cases[i].by_log);
-        assert_int_equal(fork_has_writes(f.tree, &f.z.history, point, FORK_LOCKS_IGNORED),
-                         cases[i].by_digest);
+        assert_int_equal(
+            divergence_has_writes(f.tree, &f.z.history, point, DIVERGENCE_LOCKS_IGNORED),
+            cases[i].by_digest);
         history_reset(&f.z.history, zxid);
-        assert_int_equal(fork_has_writes(f.tree, &f.z.history, point, FORK_LOCKS_COUNT),
+        assert_int_equal(divergence_has_writes(f.tree, &f.z.history, point, DIVERGENCE_LOCKS_COUNT),
                          cases[i].by_digest);
         fini(&f);
     }
@@ -127,7 +128,7 @@ enum cell {
     IMPOSSIBLE,
     NO,
     YES,
-    SESSION, /* while a session from before the fork lasts, unless the member ran standalone */
+    SESSION, /* while a session from before the divergence lasts, unless the member ran standalone */
     RECENT,  /* only while the txn is in memory */
     DIGEST,  /* only if the digest is consulted */
 };
@@ -173,10 +174,10 @@ static void append(struct fixture *f, struct txn_step s)
     commit(f, f->z.history.logged_zxid + 1, s);
 }
 
-/* Forks, and then performs the operation. The znode is older than the fork, unless the operation
- * creates it or its session is new. Returns the fork point. */
-static struct fork_point fork_and_operate(struct fixture *f, const struct row *row,
-                                          enum operation operation)
+/* Forks, and then performs the operation. The znode is older than the divergence, unless the operation
+ * creates it or its session is new. Returns the divergence point. */
+static struct divergence_point fork_and_operate(struct fixture *f, const struct row *row,
+                                                enum operation operation)
 {
     bool is_older = operation != CREATE && row->session_id == OLD_SESSION;
     init(f, 1, at_4_10);
@@ -184,7 +185,7 @@ static struct fork_point fork_and_operate(struct fixture *f, const struct row *r
     if (is_older) {
         append(f, step_of(row, CREATE));
     }
-    const struct fork_point point = fork_point_at(f->tree, f->z.history.logged_zxid);
+    const struct divergence_point point = divergence_point_at(f->tree, f->z.history.logged_zxid);
     append(f, (struct txn_step){ OP_CREATE_SESSION, NEW_SESSION, NULL });
     if (!is_older && operation != CREATE) {
         append(f, step_of(row, CREATE));
@@ -202,16 +203,16 @@ static enum cell find_cell(const struct row *row, enum operation operation)
 {
     struct fixture f;
     struct history *h = &f.z.history;
-    const struct fork_point point = fork_and_operate(&f, row, operation);
-    bool by_log = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
-    bool if_standalone = fork_has_writes(f.tree, h, point, FORK_LOCKS_IGNORED);
+    const struct divergence_point point = fork_and_operate(&f, row, operation);
+    bool by_log = divergence_has_writes(f.tree, h, point, DIVERGENCE_LOCKS_COUNT);
+    bool if_standalone = divergence_has_writes(f.tree, h, point, DIVERGENCE_LOCKS_IGNORED);
     append(&f, (struct txn_step){ OP_CLOSE_SESSION, row->session_id, NULL });
-    bool after_session = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
+    bool after_session = divergence_has_writes(f.tree, h, point, DIVERGENCE_LOCKS_COUNT);
     fini(&f);
 
     fork_and_operate(&f, row, operation);
     history_reset(h, h->logged_zxid);
-    bool by_digest = fork_has_writes(f.tree, h, point, FORK_LOCKS_COUNT);
+    bool by_digest = divergence_has_writes(f.tree, h, point, DIVERGENCE_LOCKS_COUNT);
     fini(&f);
 
     assert_int_equal(after_session, if_standalone);
@@ -246,15 +247,16 @@ static void test_F14_the_stored_line(void **state)
 {
     (void)state;
     static const char line[] = "\n#fork=1,2,3,40000000a,abc,64,1,2,6500000003,100000005,3";
-    const struct fork f = fork_parse(slice_of_str(line));
-    assert_true(f.stage == FORK_LONE && f.sid == 3 && f.epoch == 100 && f.is_witness);
+    const struct divergence f = divergence_parse(slice_of_str(line));
+    assert_true(f.stage == DIVERGENCE_LONE && f.sid == 3 && f.epoch == 100 && f.is_witness);
     assert_true(f.point.zxid == POINT && f.point.digest == 0xabc);
     struct buf out = BUF_EMPTY;
-    fork_print(&f, &out);
+    divergence_print(&f, &out);
     assert_true(slice_eq_str((struct slice){ out.data, (int32_t)out.len }, line));
     buf_fini(&out);
-    assert_int_equal(fork_parse(slice_of_str("\n#fork=1,5,3,a,b,64,1,0,0,0,0")).stage, FORK_NONE);
-    assert_int_equal(fork_parse(slice_of_str("\n#fork=1,2,3,a")).stage, FORK_NONE);
+    assert_int_equal(divergence_parse(slice_of_str("\n#fork=1,5,3,a,b,64,1,0,0,0,0")).stage,
+                     DIVERGENCE_NONE);
+    assert_int_equal(divergence_parse(slice_of_str("\n#fork=1,2,3,a")).stage, DIVERGENCE_NONE);
 }
 
 /* Server 2 has gone alone at POINT, with a list of epoch 100. */
@@ -284,15 +286,15 @@ static void test_F14_a_refusal_is_shown_while_it_lasts(void **state)
     struct fixture f;
     look_with_a_write(&f);
     hear_lone_side(&f, 2, true, "");
-    assert_true(find(&f, ZAB_DO_TELL_FORK) < 0 && find(&f, ZAB_DO_SEND_VOTE) >= 0);
+    assert_true(find(&f, ZAB_DO_TELL_DIVERGENCE) < 0 && find(&f, ZAB_DO_SEND_VOTE) >= 0);
     hear_lone_side(&f, 2, true, "");
     assert_true(find(&f, ZAB_DO_SEND_VOTE) < 0);
     tick(&f, (int64_t)2 * TICK_MS);
     hear_lone_side(&f, 2, true, "");
-    assert_true(find(&f, ZAB_DO_TELL_FORK) >= 0);
+    assert_true(find(&f, ZAB_DO_TELL_DIVERGENCE) >= 0);
     assert_int_equal(f.z.ensemble.active->voter_count, 3);
-    assert_true(zab_fork_is_refusing(&f.z, f.now_ms + ELECTION_RESEND_MAX_MS));
-    assert_false(zab_fork_is_refusing(&f.z, f.now_ms + (int64_t)2 * ELECTION_RESEND_MAX_MS));
+    assert_true(zab_divergence_is_refusing(&f.z, f.now_ms + ELECTION_RESEND_MAX_MS));
+    assert_false(zab_divergence_is_refusing(&f.z, f.now_ms + (int64_t)2 * ELECTION_RESEND_MAX_MS));
     fini(&f);
 }
 

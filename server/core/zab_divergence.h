@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef SERVER_CORE_ZAB_FORK_H
-#define SERVER_CORE_ZAB_FORK_H
+#ifndef SERVER_CORE_ZAB_DIVERGENCE_H
+#define SERVER_CORE_ZAB_DIVERGENCE_H
 
 /*
  * Decides how a server treats another server when their histories have diverged (ZAB-24,
- * core/fork.h). zab.c and the leader and learner code use this module, which does no I/O.
+ * core/divergence.h). zab.c and the leader and learner code use this module, which does no I/O.
  *
  * The two servers exchange reports in their election notifications. A report says whether its
  * sender has a client's write after the point of divergence. There are three reactions:
@@ -21,26 +21,26 @@
  * by a leader's history.
  */
 #include "common/proto/notification.h"
-#include "server/core/fork.h"
+#include "server/core/divergence.h"
 #include "server/core/quorum.h"
 
 struct zab;
 
-/* The inputs on which the result of fork_has_writes depends, for use as a cache key. */
-struct fork_search {
-    struct fork_point point;
+/* The inputs on which the result of divergence_has_writes depends, for use as a cache key. */
+struct divergence_search {
+    struct divergence_point point;
     int64_t logged_zxid, applied_zxid;
     uint64_t digest;
-    /* An enum fork_locks, stored in 64 bits so that the struct has no padding for memcmp to
+    /* An enum divergence_locks, stored in 64 bits so that the struct has no padding for memcmp to
      * compare. */
     int64_t locks;
 };
 
 /* What this server knows about servers whose history has diverged from its own. */
-struct fork_watch {
+struct divergence_watch {
     int64_t rival_sid; /* the last server that refused this server, or that this server refused */
-    struct fork_point point;  /* the point at which the two histories diverged */
-    int64_t refused_since_ms; /* when the current series of refusals began */
+    struct divergence_point point; /* the point at which the two histories diverged */
+    int64_t refused_since_ms;      /* when the current series of refusals began */
     /* The time of the latest refusal, or 0 if no server is being refused. */
     int64_t refused_last_ms;
     /* Until this time, this server does not elect a leader, because a server with a diverged
@@ -57,41 +57,43 @@ struct fork_watch {
     /* The earliest time at which each server may be queried again, indexed by its sid modulo the
      * size of the array. */
     int64_t next_query_ms[QUORUM_SERVERS_MAX];
-    struct fork_search clean_search; /* the inputs of the last search that found no client write */
+    struct divergence_search
+        clean_search; /* the inputs of the last search that found no client write */
 };
 
-enum fork_outcome {
-    FORK_VOTE_COUNTS, /* the caller handles the notification normally */
-    FORK_VOTE_IGNORED,
+enum divergence_outcome {
+    DIVERGENCE_VOTE_COUNTS, /* the caller handles the notification normally */
+    DIVERGENCE_VOTE_IGNORED,
     /* This server is in an election, and its member list or its vote has changed. */
-    FORK_ELECT_AGAIN,
+    DIVERGENCE_ELECT_AGAIN,
 };
 
-enum fork_outcome zab_fork_on_vote(struct zab *z, int64_t from, const struct notification *n);
+enum divergence_outcome zab_divergence_on_vote(struct zab *z, int64_t from,
+                                               const struct notification *n);
 /* Checks the leader's LEADERINFO for a diverged history. Returns false if following this leader
  * would lose a client's write, in which case this server has gone back to the election. */
-bool zab_fork_admit_leader(struct zab *z, struct slice leaderinfo);
-/* Appends the comment lines that a learner's zab_fork_admit_leader reads from LEADERINFO. */
-void zab_fork_print_leaderinfo(const struct zab *z, struct buf *out);
+bool zab_divergence_admit_leader(struct zab *z, struct slice leaderinfo);
+/* Appends the comment lines that a learner's zab_divergence_admit_leader reads from LEADERINFO. */
+void zab_divergence_print_leaderinfo(const struct zab *z, struct buf *out);
 /* Appends the comment lines that announce a diverged history in an election notification. Appends
  * nothing if this server has no divergence to announce. */
-void zab_fork_print_vote(const struct zab *z, struct buf *out);
+void zab_divergence_print_vote(const struct zab *z, struct buf *out);
 
 /* If this server has recently refused a server with a diverged history, or was refused by it,
  * requests a new report from that server. A serving leader calls this periodically. */
-void zab_fork_ask_again(struct zab *z);
+void zab_divergence_ask_again(struct zab *z);
 /* Updates the record of diverged histories once a quorum has this leader's history. */
-void zab_fork_on_established(struct zab *z);
+void zab_divergence_on_established(struct zab *z);
 /* Updates the record of diverged histories once a leader's snapshot has durably replaced this
  * server's history. */
-void zab_fork_on_replaced(struct zab *z);
+void zab_divergence_on_replaced(struct zab *z);
 /* Records that this server has refused a server with an unrelated database (I3), whose history
  * differs from this server's from the start. */
-void zab_fork_on_unrelated(struct zab *z);
+void zab_divergence_on_unrelated(struct zab *z);
 
 /* Returns true if this server and a server with a diverged history have been refusing each other
  * for longer than it takes to resolve the divergence automatically. Also returns true if this
  * server has recently refused a server with an unrelated database. */
-bool zab_fork_is_refusing(const struct zab *z, int64_t now_ms);
+bool zab_divergence_is_refusing(const struct zab *z, int64_t now_ms);
 
 #endif

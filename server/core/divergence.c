@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/core/fork.h"
+#include "server/core/divergence.h"
 
 #include <stdlib.h>
 
@@ -12,9 +12,9 @@
 #include "server/core/zxid.h"
 #include "server/tree/txn_ops.h"
 
-enum { FORK_FIELDS = 10 };
+enum { DIVERGENCE_FIELDS = 10 };
 
-static const char fork_key[] = "\n#fork=1,";
+static const char divergence_key[] = "\n#fork=1,";
 
 /* ---- the point where the histories diverged -------------------------------------------------- */
 
@@ -32,7 +32,7 @@ static uint64_t digest_quotas(const struct data_tree *t)
     return sum;
 }
 
-int64_t fork_digest_tree(const struct data_tree *t)
+int64_t divergence_digest_tree(const struct data_tree *t)
 {
     return (int64_t)((t->digest + digest_quotas(t)) & INT64_MAX);
 }
@@ -58,19 +58,19 @@ static int64_t digest_persistent(const struct data_tree *t, int64_t zxid)
     return (int64_t)(sum & INT64_MAX);
 }
 
-struct fork_point fork_point_at(const struct data_tree *t, int64_t zxid)
+struct divergence_point divergence_point_at(const struct data_tree *t, int64_t zxid)
 {
-    return (struct fork_point){ zxid, digest_persistent(t, zxid) };
+    return (struct divergence_point){ zxid, digest_persistent(t, zxid) };
 }
 
-struct fork fork_begin(const struct fork *old, enum fork_stage stage, int64_t sid,
-                       struct fork_point point)
+struct divergence divergence_begin(const struct divergence *old, enum divergence_stage stage,
+                                   int64_t sid, struct divergence_point point)
 {
-    struct fork f = { .stage = stage, .sid = sid, .point = point, .is_witness = true };
-    if (old->stage == FORK_GROWN) {
+    struct divergence f = { .stage = stage, .sid = sid, .point = point, .is_witness = true };
+    if (old->stage == DIVERGENCE_GROWN) {
         f.previous_zxid = old->point.zxid;
         f.previous_epoch = old->epoch;
-    } else if (fork_is_open(old)) {
+    } else if (divergence_is_open(old)) {
         f.previous_zxid = old->previous_zxid;
         f.previous_epoch = old->previous_epoch;
         f.is_witness = old->is_witness;
@@ -83,9 +83,10 @@ struct fork fork_begin(const struct fork *old, enum fork_stage stage, int64_t si
     return f;
 }
 
-int64_t fork_find_shared(const struct fork *a, const struct fork *b)
+int64_t divergence_find_shared(const struct divergence *a, const struct divergence *b)
 {
-    if (a->stage == FORK_NONE || b->stage == FORK_NONE || a->point.zxid != b->point.zxid) {
+    if (a->stage == DIVERGENCE_NONE || b->stage == DIVERGENCE_NONE ||
+        a->point.zxid != b->point.zxid) {
         return 0;
     }
     int64_t earlier = a->parent_zxid < b->parent_zxid ? a->parent_zxid : b->parent_zxid;
@@ -104,7 +105,7 @@ int64_t fork_find_shared(const struct fork *a, const struct fork *b)
  * table is used as a set of hash values. */
 struct write_search {
     const struct data_tree *tree;
-    enum fork_locks locks;
+    enum divergence_locks locks;
     struct htable sessions; /* sessions that were created after the histories diverged */
     /* Paths of ephemerals that were created after the histories diverged. */
     struct htable ephemerals;
@@ -214,7 +215,7 @@ static enum subject find_subject(const struct write_search *s, const struct txn_
     bool is_transient;
     if (op->kind == TXN_OP_CREATE) {
         is_transient = (type == OP_CREATE || type == OP_CREATE2) && op->txn.body.create.ephemeral &&
-                       (s->locks == FORK_LOCKS_IGNORED || !may_be_missed(s, op));
+                       (s->locks == DIVERGENCE_LOCKS_IGNORED || !may_be_missed(s, op));
     } else {
         is_transient = htable_first(&s->ephemerals, hash_path(op)) != NULL;
     }
@@ -257,8 +258,8 @@ static void note_txn(struct write_search *s, const struct txn *txn)
     }
 }
 
-bool fork_has_writes(const struct data_tree *t, const struct history *h, struct fork_point point,
-                     enum fork_locks locks)
+bool divergence_has_writes(const struct data_tree *t, const struct history *h,
+                           struct divergence_point point, enum divergence_locks locks)
 {
     struct write_search s = { .tree = t,
                               .locks = locks,
@@ -275,7 +276,7 @@ bool fork_has_writes(const struct data_tree *t, const struct history *h, struct 
             s.is_found = true;
         }
     }
-    bool has = s.is_found || (locks == FORK_LOCKS_COUNT && s.editors.count > 0) ||
+    bool has = s.is_found || (locks == DIVERGENCE_LOCKS_COUNT && s.editors.count > 0) ||
                (s.needs_digest && digest_persistent(t, point.zxid) != point.digest);
     free_set(&s.sessions);
     free_set(&s.ephemerals);
@@ -283,7 +284,7 @@ bool fork_has_writes(const struct data_tree *t, const struct history *h, struct 
     return has;
 }
 
-int64_t fork_find_complete(const struct history *h, int64_t zxid)
+int64_t divergence_find_complete(const struct history *h, int64_t zxid)
 {
     int64_t last = h->before_recent;
     const struct proposal *p = history_after(h, last);
@@ -296,25 +297,26 @@ int64_t fork_find_complete(const struct history *h, int64_t zxid)
 
 /* ---- printing and parsing -------------------------------------------------------------------- */
 
-void fork_print(const struct fork *f, struct buf *out)
+void divergence_print(const struct divergence *f, struct buf *out)
 {
-    const int64_t fields[FORK_FIELDS] = { f->stage,         f->sid,         f->point.zxid,
-                                          f->point.digest,  f->epoch,       f->is_witness,
-                                          f->parent_sid,    f->parent_zxid, f->previous_zxid,
-                                          f->previous_epoch };
-    if (f->stage != FORK_NONE) {
-        comment_line_print(out, fork_key, fields, FORK_FIELDS);
+    const int64_t fields[DIVERGENCE_FIELDS] = { f->stage,         f->sid,         f->point.zxid,
+                                                f->point.digest,  f->epoch,       f->is_witness,
+                                                f->parent_sid,    f->parent_zxid, f->previous_zxid,
+                                                f->previous_epoch };
+    if (f->stage != DIVERGENCE_NONE) {
+        comment_line_print(out, divergence_key, fields, DIVERGENCE_FIELDS);
     }
 }
 
-struct fork fork_parse(struct slice text)
+struct divergence divergence_parse(struct slice text)
 {
-    int64_t fields[FORK_FIELDS];
-    if (!comment_line_parse(text, fork_key, fields, FORK_FIELDS) || fields[0] > FORK_REJOINED) {
-        return (struct fork){ .stage = FORK_NONE };
+    int64_t fields[DIVERGENCE_FIELDS];
+    if (!comment_line_parse(text, divergence_key, fields, DIVERGENCE_FIELDS) ||
+        fields[0] > DIVERGENCE_REJOINED) {
+        return (struct divergence){ .stage = DIVERGENCE_NONE };
     }
-    return (struct fork){
-        .stage = (enum fork_stage)fields[0],
+    return (struct divergence){
+        .stage = (enum divergence_stage)fields[0],
         .sid = fields[1],
         .point = { fields[2], fields[3] },
         .epoch = fields[4],

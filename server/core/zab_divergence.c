@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/core/zab_fork.h"
+#include "server/core/zab_divergence.h"
 
 #include <string.h>
 
@@ -25,7 +25,7 @@ struct report {
     bool has_writes;
     /* The sender adopts a member list only if the list is from a later epoch than this. */
     int64_t epoch;
-    /* The sender has every committed txn up to this zxid (see fork_find_complete). */
+    /* The sender has every committed txn up to this zxid (see divergence_find_complete). */
     int64_t complete_zxid;
 };
 
@@ -34,29 +34,29 @@ struct report {
 struct rival {
     int64_t sid;
     struct slice text; /* the text of the server's message, including the comment lines */
-    struct fork fork;
+    struct divergence divergence;
     struct report report;
     /* Borrowed. The active member list in the other server's notification, or this server's own
      * list if there is no notification. */
     struct quorum_config *list;
-    struct fork_point point; /* the point after which the two histories can differ */
+    struct divergence_point point; /* the point after which the two histories can differ */
 };
 
 /* ---- this server ----------------------------------------------------------------------------- */
 
-static bool is_lone_voter(const struct fork *f, int64_t sid)
+static bool is_lone_voter(const struct divergence *f, int64_t sid)
 {
-    return f->stage == FORK_LONE && f->sid == sid;
+    return f->stage == DIVERGENCE_LONE && f->sid == sid;
 }
 
 static bool is_lone(const struct zab *z)
 {
-    return is_lone_voter(&z->ensemble.fork, z->ensemble.self_sid);
+    return is_lone_voter(&z->ensemble.divergence, z->ensemble.self_sid);
 }
 
 static bool was_standalone(const struct zab *z)
 {
-    return z->ensemble.fork.stage == FORK_STANDALONE && !z->ensemble.has_yielded;
+    return z->ensemble.divergence.stage == DIVERGENCE_STANDALONE && !z->ensemble.has_yielded;
 }
 
 static int64_t own_epoch(const struct zab *z)
@@ -71,8 +71,8 @@ static int64_t own_epoch(const struct zab *z)
 static bool is_before(const struct zab *z, int64_t epoch)
 {
     const struct ensemble *e = &z->ensemble;
-    if (fork_is_open(&e->fork)) {
-        return zxid_epoch(e->fork.point.zxid) < epoch;
+    if (divergence_is_open(&e->divergence)) {
+        return zxid_epoch(e->divergence.point.zxid) < epoch;
     }
     if (e->last_seen->version == 0) {
         return z->current_epoch < epoch;
@@ -100,16 +100,16 @@ static void save_record(struct zab *z)
 static bool has_left_us(const struct zab *z, const struct rival *r)
 {
     const struct quorum_config *active = z->ensemble.active;
-    switch (r->fork.stage) {
-    case FORK_STANDALONE:
+    switch (r->divergence.stage) {
+    case DIVERGENCE_STANDALONE:
         return active->version > 0 || was_standalone(z);
-    case FORK_LONE:
+    case DIVERGENCE_LONE:
         return r->list->version > active->version ||
                quorum_config_votes(r->list) != quorum_config_votes(active);
-    case FORK_GROWN:
-        return is_before(z, r->fork.epoch);
-    case FORK_REJOINED:
-        return own_epoch(z) < r->fork.epoch;
+    case DIVERGENCE_GROWN:
+        return is_before(z, r->divergence.epoch);
+    case DIVERGENCE_REJOINED:
+        return own_epoch(z) < r->divergence.epoch;
     default:
         return false;
     }
@@ -122,35 +122,36 @@ static bool have_we_left(const struct zab *z, const struct rival *r)
     if (was_standalone(z)) {
         return r->list->version > 0;
     }
-    return z->ensemble.fork.stage == FORK_LONE && r->list->version > z->ensemble.last_seen->version;
+    return z->ensemble.divergence.stage == DIVERGENCE_LONE &&
+           r->list->version > z->ensemble.last_seen->version;
 }
 
 /* Sets r->point to the point where the histories of this server and the server r diverged. Returns
  * false if the histories have not diverged. */
 static bool find_point(const struct zab *z, struct rival *r)
 {
-    const struct fork *own = &z->ensemble.fork;
-    if (MUTANT(F14) || fork_is_same(own, &r->fork)) {
+    const struct divergence *own = &z->ensemble.divergence;
+    if (MUTANT(F14) || divergence_is_same(own, &r->divergence)) {
         return false;
     }
     bool is_reported = r->report.kind != REPORT_NONE;
     bool is_theirs = has_left_us(z, r);
-    bool is_ours = have_we_left(z, r) || (is_theirs && fork_is_open(own)) ||
-                   (!is_theirs && is_reported && own->stage != FORK_NONE);
-    r->point = is_theirs ? r->fork.point : own->point;
+    bool is_ours = have_we_left(z, r) || (is_theirs && divergence_is_open(own)) ||
+                   (!is_theirs && is_reported && own->stage != DIVERGENCE_NONE);
+    r->point = is_theirs ? r->divergence.point : own->point;
     if (is_ours && own->point.zxid < r->point.zxid) {
         r->point = own->point;
     }
-    int64_t shared_zxid = fork_find_shared(own, &r->fork);
+    int64_t shared_zxid = divergence_find_shared(own, &r->divergence);
     if (shared_zxid > r->point.zxid) {
-        r->point = (struct fork_point){ .zxid = shared_zxid };
+        r->point = (struct divergence_point){ .zxid = shared_zxid };
     }
-    if (is_theirs && is_before(z, r->fork.previous_epoch) &&
-        r->fork.previous_zxid < r->point.zxid) {
-        r->point = (struct fork_point){ .zxid = r->fork.previous_zxid };
+    if (is_theirs && is_before(z, r->divergence.previous_epoch) &&
+        r->divergence.previous_zxid < r->point.zxid) {
+        r->point = (struct divergence_point){ .zxid = r->divergence.previous_zxid };
     }
     if (is_lone(z) && is_reported && r->report.complete_zxid < r->point.zxid) {
-        r->point = (struct fork_point){ .zxid = r->report.complete_zxid };
+        r->point = (struct divergence_point){ .zxid = r->report.complete_zxid };
     }
     return is_theirs || is_ours;
 }
@@ -172,8 +173,8 @@ static bool may_have_acked(const void *arg, int64_t sid)
 static bool is_tail_uncommitted(const struct zab *z, const struct rival *r)
 {
     const struct ensemble *e = &z->ensemble;
-    const struct witness_filter f = { &z->fork.witnesses, r->point.zxid };
-    return !z->is_serving && !fork_is_open(&e->fork) &&
+    const struct witness_filter f = { &z->divergence.witnesses, r->point.zxid };
+    return !z->is_serving && !divergence_is_open(&e->divergence) &&
            !quorum_config_has_quorum(e->active, may_have_acked, &f);
 }
 
@@ -181,7 +182,8 @@ static bool has_same_tree(const struct zab *z, const struct rival *r)
 {
     int64_t digest;
     return comment_line_parse(r->text, tree_key, &digest, 1) &&
-           digest == fork_digest_tree(z->tree) && z->tree->last_zxid >= z->history.logged_zxid;
+           digest == divergence_digest_tree(z->tree) &&
+           z->tree->last_zxid >= z->history.logged_zxid;
 }
 
 /* Returns true if this server must protect the txns that it has logged since the histories
@@ -193,37 +195,39 @@ static bool answers_for_history(const struct zab *z, const struct rival *r)
     if (zab_is_unused(z)) {
         return false;
     }
-    if (e->fork.stage == FORK_LONE && !is_lone(z)) {
-        bool is_voters_side = r->list->voter_count == 1
-                                  ? quorum_config_is_voter(r->list, e->fork.sid)
-                                  : r->fork.stage == FORK_GROWN && r->fork.sid == e->fork.sid;
+    if (e->divergence.stage == DIVERGENCE_LONE && !is_lone(z)) {
+        bool is_voters_side =
+            r->list->voter_count == 1
+                ? quorum_config_is_voter(r->list, e->divergence.sid)
+                : r->divergence.stage == DIVERGENCE_GROWN && r->divergence.sid == e->divergence.sid;
         return !is_voters_side;
     }
-    return e->active->version > 0 || was_standalone(z) || r->fork.stage == FORK_LONE;
+    return e->active->version > 0 || was_standalone(z) || r->divergence.stage == DIVERGENCE_LONE;
 }
 
 /* Returns true if this server has a client's write after the point where the histories diverged. A
  * negative result is cached, because a search can walk the whole tree and every vote repeats it. A
  * member that has run standalone ignores its clients' locks, so that they cannot make a serving
  * quorum give up the locks of its own clients. */
-static bool search_for_writes(struct zab *z, struct fork_point point)
+static bool search_for_writes(struct zab *z, struct divergence_point point)
 {
-    enum fork_locks locks = was_standalone(z) ? FORK_LOCKS_IGNORED : FORK_LOCKS_COUNT;
-    const struct fork_search search = { point, z->history.logged_zxid, z->tree->last_zxid,
-                                        z->tree->digest, locks };
-    if (memcmp(&search, &z->fork.clean_search, sizeof(search)) == 0) {
+    enum divergence_locks locks =
+        was_standalone(z) ? DIVERGENCE_LOCKS_IGNORED : DIVERGENCE_LOCKS_COUNT;
+    const struct divergence_search search = { point, z->history.logged_zxid, z->tree->last_zxid,
+                                              z->tree->digest, locks };
+    if (memcmp(&search, &z->divergence.clean_search, sizeof(search)) == 0) {
         return false;
     }
-    if (fork_has_writes(z->tree, &z->history, point, locks)) {
+    if (divergence_has_writes(z->tree, &z->history, point, locks)) {
         return true;
     }
-    z->fork.clean_search = search;
+    z->divergence.clean_search = search;
     return false;
 }
 
 static bool has_writes(struct zab *z, const struct rival *r)
 {
-    struct fork_watch *w = &z->fork;
+    struct divergence_watch *w = &z->divergence;
     if (w->point.zxid != r->point.zxid) {
         w->written_until_ms = 0;
     }
@@ -242,19 +246,19 @@ static bool has_writes(struct zab *z, const struct rival *r)
 
 static void print_tree(const struct zab *z, struct buf *out)
 {
-    const int64_t digest = fork_digest_tree(z->tree);
+    const int64_t digest = divergence_digest_tree(z->tree);
     comment_line_print(out, tree_key, &digest, 1);
 }
 
-static bool announces_fork(const struct zab *z)
+static bool announces_divergence(const struct zab *z)
 {
-    return z->ensemble.fork.stage >= FORK_LONE || was_standalone(z);
+    return z->ensemble.divergence.stage >= DIVERGENCE_LONE || was_standalone(z);
 }
 
-void zab_fork_print_vote(const struct zab *z, struct buf *out)
+void zab_divergence_print_vote(const struct zab *z, struct buf *out)
 {
-    if (announces_fork(z)) {
-        fork_print(&z->ensemble.fork, out);
+    if (announces_divergence(z)) {
+        divergence_print(&z->ensemble.divergence, out);
     }
     /* Only a server that has left its quorum announces the digest of its tree, because the tree of
      * any other server may be about to be replaced. */
@@ -263,9 +267,9 @@ void zab_fork_print_vote(const struct zab *z, struct buf *out)
     }
 }
 
-void zab_fork_print_leaderinfo(const struct zab *z, struct buf *out)
+void zab_divergence_print_leaderinfo(const struct zab *z, struct buf *out)
 {
-    fork_print(&z->ensemble.fork, out);
+    divergence_print(&z->ensemble.divergence, out);
     print_tree(z, out);
     comment_line_print(out, listed_key, &z->ensemble.active->version, 1);
 }
@@ -285,7 +289,7 @@ static struct report parse_report(struct slice text)
  * must not trigger the next query at once. */
 static bool may_query(struct zab *z, int64_t sid)
 {
-    int64_t *next_ms = &z->fork.next_query_ms[(uint64_t)sid % QUORUM_SERVERS_MAX];
+    int64_t *next_ms = &z->divergence.next_query_ms[(uint64_t)sid % QUORUM_SERVERS_MAX];
     if (z->now_ms < *next_ms) {
         return false;
     }
@@ -303,7 +307,7 @@ static void send_report(struct zab *z, const struct rival *r, bool is_written)
         r->report.kind == REPORT_QUERY ? REPORT_REPLY : REPORT_QUERY,
         is_written,
         own_epoch(z),
-        fork_find_complete(&z->history, r->point.zxid),
+        divergence_find_complete(&z->history, r->point.zxid),
     };
     struct buf line = BUF_EMPTY;
     comment_line_print(&line, report_key, fields, REPORT_FIELDS);
@@ -316,35 +320,37 @@ static void send_report(struct zab *z, const struct rival *r, bool is_written)
 
 static bool is_in_contact(const struct zab *z, int64_t now_ms)
 {
-    return z->fork.refused_last_ms != 0 && now_ms < z->fork.refused_last_ms + contact_timeout_ms(z);
+    return z->divergence.refused_last_ms != 0 &&
+           now_ms < z->divergence.refused_last_ms + contact_timeout_ms(z);
 }
 
 static bool has_refusal_lasted(const struct zab *z, int64_t now_ms)
 {
     return is_in_contact(z, now_ms) &&
-           z->fork.refused_last_ms - z->fork.refused_since_ms >= zab_ticks_ms(z, OVERTAKE_TICKS);
+           z->divergence.refused_last_ms - z->divergence.refused_since_ms >=
+               zab_ticks_ms(z, OVERTAKE_TICKS);
 }
 
-bool zab_fork_is_refusing(const struct zab *z, int64_t now_ms)
+bool zab_divergence_is_refusing(const struct zab *z, int64_t now_ms)
 {
-    return has_refusal_lasted(z, now_ms) || now_ms < z->fork.unrelated_until_ms;
+    return has_refusal_lasted(z, now_ms) || now_ms < z->divergence.unrelated_until_ms;
 }
 
-void zab_fork_on_unrelated(struct zab *z)
+void zab_divergence_on_unrelated(struct zab *z)
 {
-    z->fork.unrelated_until_ms = z->now_ms + contact_timeout_ms(z);
+    z->divergence.unrelated_until_ms = z->now_ms + contact_timeout_ms(z);
 }
 
 static void note_refusal(struct zab *z, const struct rival *r, bool is_written)
 {
-    struct fork_watch *w = &z->fork;
+    struct divergence_watch *w = &z->divergence;
     if (!is_in_contact(z, z->now_ms)) {
         w->refused_since_ms = z->now_ms;
     }
     w->refused_last_ms = z->now_ms;
     w->rival_sid = r->sid;
     if (has_refusal_lasted(z, z->now_ms)) {
-        struct zab_action *a = zab_add(z, ZAB_DO_TELL_FORK);
+        struct zab_action *a = zab_add(z, ZAB_DO_TELL_DIVERGENCE);
         a->sid = r->sid;
         a->zxid = r->point.zxid;
         a->on = is_written;
@@ -353,16 +359,16 @@ static void note_refusal(struct zab *z, const struct rival *r, bool is_written)
 
 static void end_refusal(struct zab *z)
 {
-    z->fork.refused_last_ms = 0;
-    z->fork.no_election_until_ms = 0;
-    z->fork.written_until_ms = 0;
+    z->divergence.refused_last_ms = 0;
+    z->divergence.no_election_until_ms = 0;
+    z->divergence.written_until_ms = 0;
 }
 
-void zab_fork_ask_again(struct zab *z)
+void zab_divergence_ask_again(struct zab *z)
 {
     if (is_in_contact(z, z->now_ms)) {
-        const struct rival r = { .sid = z->fork.rival_sid,
-                                 .point = z->fork.point,
+        const struct rival r = { .sid = z->divergence.rival_sid,
+                                 .point = z->divergence.point,
                                  .list = z->ensemble.active };
         send_report(z, &r, has_writes(z, &r));
     }
@@ -373,8 +379,8 @@ void zab_fork_ask_again(struct zab *z)
 static void suspend_election(struct zab *z, const struct rival *r, const struct notification *n)
 {
     if (z->role == STATE_LOOKING && !is_lone(z) && n->state == STATE_LEADING &&
-        r->report.has_writes && is_lone_voter(&r->fork, r->sid)) {
-        z->fork.no_election_until_ms = z->now_ms + contact_timeout_ms(z);
+        r->report.has_writes && is_lone_voter(&r->divergence, r->sid)) {
+        z->divergence.no_election_until_ms = z->now_ms + contact_timeout_ms(z);
         election_forget_votes(&z->election);
     }
 }
@@ -397,12 +403,12 @@ static void join_side(struct zab *z, const struct rival *r)
 {
     struct ensemble *e = &z->ensemble;
     bool was_member = e->active->version > 0 && z->history.logged_zxid > 0 && !zab_is_unused(z);
-    bool is_witness = fork_is_open(&e->fork) ? e->fork.is_witness : was_member;
+    bool is_witness = divergence_is_open(&e->divergence) ? e->divergence.is_witness : was_member;
     give_up_tail(z, r);
-    e->fork = r->fork;
-    e->fork.is_witness = is_witness;
-    if (r->fork.stage == FORK_STANDALONE) {
-        e->fork.stage = FORK_NONE;
+    e->divergence = r->divergence;
+    e->divergence.is_witness = is_witness;
+    if (r->divergence.stage == DIVERGENCE_STANDALONE) {
+        e->divergence.stage = DIVERGENCE_NONE;
     }
 }
 
@@ -420,15 +426,16 @@ static bool may_yield_now(const struct zab *z, const struct rival *r, const stru
     return z->role == STATE_LOOKING || is_expected || zab_sole_is_invited(z, r->sid, n);
 }
 
-static enum fork_outcome yield(struct zab *z, const struct rival *r, const struct notification *n)
+static enum divergence_outcome yield(struct zab *z, const struct rival *r,
+                                     const struct notification *n)
 {
     zab_look(z, "a member has served alone, and no client has written on this side since");
     if (z->is_draining) {
-        return FORK_VOTE_IGNORED;
+        return DIVERGENCE_VOTE_IGNORED;
     }
     join_side(z, r);
     zab_adopt_config(z, n);
-    return FORK_ELECT_AGAIN;
+    return DIVERGENCE_ELECT_AGAIN;
 }
 
 /* Returns true if this leader must give its member list a later version, so that the server r,
@@ -437,7 +444,7 @@ static enum fork_outcome yield(struct zab *z, const struct rival *r, const struc
  * members. Between two lone voters, the higher sid prevails. */
 static bool must_overtake(const struct zab *z, const struct rival *r, bool is_written)
 {
-    bool is_rival_lone = is_lone_voter(&r->fork, r->sid);
+    bool is_rival_lone = is_lone_voter(&r->divergence, r->sid);
     if (r->report.kind == REPORT_NONE || r->report.has_writes ||
         r->report.epoch < zxid_epoch(z->ensemble.active->version)) {
         return false;
@@ -446,14 +453,15 @@ static bool must_overtake(const struct zab *z, const struct rival *r, bool is_wr
         return is_written || z->ensemble.self_sid > r->sid;
     }
     if (is_lone(z)) {
-        return r->fork.stage == FORK_LONE || quorum_config_find(r->list, z->ensemble.self_sid);
+        return r->divergence.stage == DIVERGENCE_LONE ||
+               quorum_config_find(r->list, z->ensemble.self_sid);
     }
-    if (!fork_is_open(&r->fork)) {
-        return is_written && z->ensemble.fork.stage == FORK_GROWN && !has_left_us(z, r) &&
-               r->report.kind == REPORT_QUERY;
+    if (!divergence_is_open(&r->divergence)) {
+        return is_written && z->ensemble.divergence.stage == DIVERGENCE_GROWN &&
+               !has_left_us(z, r) && r->report.kind == REPORT_QUERY;
     }
-    return r->fork.stage == FORK_LONE &&
-           (is_written || !quorum_config_find(z->ensemble.active, r->fork.sid));
+    return r->divergence.stage == DIVERGENCE_LONE &&
+           (is_written || !quorum_config_find(z->ensemble.active, r->divergence.sid));
 }
 
 /* ---- notifications --------------------------------------------------------------------------- */
@@ -461,13 +469,13 @@ static bool must_overtake(const struct zab *z, const struct rival *r, bool is_wr
 static bool can_adopt(const struct zab *z, const struct rival *r, const struct notification *n)
 {
     return zxid_epoch(r->list->version) > own_epoch(z) && zab_may_adopt_config(z, r->list, n) &&
-           !is_lone_voter(&r->fork, z->ensemble.self_sid);
+           !is_lone_voter(&r->divergence, z->ensemble.self_sid);
 }
 
 /* Handles a notification from a server with a diverged history, when each side has its own member
  * list. */
-static enum fork_outcome meet_other_list(struct zab *z, const struct rival *r,
-                                         const struct notification *n, bool is_written)
+static enum divergence_outcome meet_other_list(struct zab *z, const struct rival *r,
+                                               const struct notification *n, bool is_written)
 {
     if (!is_written && can_adopt(z, r, n) && may_yield_now(z, r, n)) {
         return yield(z, r, n);
@@ -482,7 +490,7 @@ static enum fork_outcome meet_other_list(struct zab *z, const struct rival *r,
     if (z->role == STATE_LEADING && must_overtake(z, r, is_written)) {
         leader_renew_members(z, r->report.epoch);
     }
-    return FORK_VOTE_IGNORED;
+    return DIVERGENCE_VOTE_IGNORED;
 }
 
 static bool is_vote_ahead(const struct zab *z, const struct notification *n)
@@ -494,83 +502,87 @@ static bool is_vote_ahead(const struct zab *z, const struct notification *n)
 
 /* Handles a notification from a former fellow member, when this server has run standalone and is
  * now a candidate under the old member list (F17). */
-static enum fork_outcome meet_former_members(struct zab *z, const struct rival *r,
-                                             const struct notification *n, bool is_written)
+static enum divergence_outcome meet_former_members(struct zab *z, const struct rival *r,
+                                                   const struct notification *n, bool is_written)
 {
     if (z->role != STATE_LOOKING) {
-        return FORK_VOTE_COUNTS;
+        return DIVERGENCE_VOTE_COUNTS;
     }
     if (!is_written && r->report.has_writes) {
         give_up_tail(z, r);
         if (!z->ensemble.has_yielded) {
-            z->ensemble.fork.stage = FORK_NONE;
+            z->ensemble.divergence.stage = DIVERGENCE_NONE;
         }
         save_record(z);
-        return FORK_ELECT_AGAIN;
+        return DIVERGENCE_ELECT_AGAIN;
     }
     if (!is_written || !(r->report.has_writes || is_vote_ahead(z, n))) {
-        return FORK_VOTE_COUNTS;
+        return DIVERGENCE_VOTE_COUNTS;
     }
     if (n->state == STATE_LEADING && r->report.kind != REPORT_NONE && !r->report.has_writes &&
         !z->config.is_reconfig_enabled && ensemble_is_self_voter(&z->ensemble)) {
         zab_sole_force(z);
         end_refusal(z);
-        return FORK_ELECT_AGAIN;
+        return DIVERGENCE_ELECT_AGAIN;
     }
     send_report(z, r, true);
     note_refusal(z, r, true);
-    return FORK_VOTE_IGNORED;
+    return DIVERGENCE_VOTE_IGNORED;
 }
 
 /* Handles a notification from a member that has run standalone and is now a candidate again
  * (F17). */
-static enum fork_outcome meet_candidate(struct zab *z, const struct rival *r, bool is_written)
+static enum divergence_outcome meet_candidate(struct zab *z, const struct rival *r, bool is_written)
 {
     if (is_written || r->report.kind == REPORT_QUERY) {
         send_report(z, r, is_written);
     }
     if (!is_written) {
-        return r->report.kind == REPORT_NONE ? FORK_VOTE_COUNTS : FORK_VOTE_IGNORED;
+        return r->report.kind == REPORT_NONE ? DIVERGENCE_VOTE_COUNTS : DIVERGENCE_VOTE_IGNORED;
     }
     election_avoid(&z->election, r->sid, z->now_ms + contact_timeout_ms(z));
     note_refusal(z, r, true);
-    return FORK_VOTE_IGNORED;
+    return DIVERGENCE_VOTE_IGNORED;
 }
 
-static enum fork_outcome meet(struct zab *z, const struct rival *r, const struct notification *n)
+static enum divergence_outcome meet(struct zab *z, const struct rival *r,
+                                    const struct notification *n)
 {
     const struct ensemble *e = &z->ensemble;
-    if (r->fork.is_witness && r->fork.stage != FORK_NONE) {
-        quorum_ack(&z->fork.witnesses, r->sid, r->fork.point.zxid);
+    if (r->divergence.is_witness && r->divergence.stage != DIVERGENCE_NONE) {
+        quorum_ack(&z->divergence.witnesses, r->sid, r->divergence.point.zxid);
     }
     bool is_written = has_writes(z, r);
-    if (e->fork.stage == FORK_LONE || r->fork.stage == FORK_LONE) {
+    if (e->divergence.stage == DIVERGENCE_LONE || r->divergence.stage == DIVERGENCE_LONE) {
         return meet_other_list(z, r, n, is_written);
     }
     if (was_standalone(z)) {
         return meet_former_members(z, r, n, is_written);
     }
-    if (r->fork.stage == FORK_STANDALONE) {
+    if (r->divergence.stage == DIVERGENCE_STANDALONE) {
         return meet_candidate(z, r, is_written);
     }
-    if (r->fork.stage == FORK_REJOINED || r->list->version == e->active->version) {
-        return FORK_VOTE_COUNTS;
+    if (r->divergence.stage == DIVERGENCE_REJOINED || r->list->version == e->active->version) {
+        return DIVERGENCE_VOTE_COUNTS;
     }
     return meet_other_list(z, r, n, is_written);
 }
 
-enum fork_outcome zab_fork_on_vote(struct zab *z, int64_t from, const struct notification *n)
+enum divergence_outcome zab_divergence_on_vote(struct zab *z, int64_t from,
+                                               const struct notification *n)
 {
-    struct rival r = { from, n->config, fork_parse(n->config), .report = parse_report(n->config) };
-    if (!zab_is_synchronising(z) && (r.fork.stage != FORK_NONE || announces_fork(z))) {
+    struct rival r = { from, n->config, divergence_parse(n->config),
+                       .report = parse_report(n->config) };
+    if (!zab_is_synchronising(z) &&
+        (r.divergence.stage != DIVERGENCE_NONE || announces_divergence(z))) {
         r.list = zab_read_wish(n->config);
     }
-    enum fork_outcome outcome = FORK_VOTE_COUNTS;
+    enum divergence_outcome outcome = DIVERGENCE_VOTE_COUNTS;
     if (r.list && find_point(z, &r) && zab_is_sender_related(z, n)) {
         outcome = meet(z, &r, n);
     } else if (z->role == STATE_LOOKING && n->state == STATE_LOOKING &&
-               z->now_ms < z->fork.no_election_until_ms) {
-        outcome = FORK_VOTE_IGNORED;
+               z->now_ms < z->divergence.no_election_until_ms) {
+        outcome = DIVERGENCE_VOTE_IGNORED;
     }
     quorum_config_unref(r.list);
     return outcome;
@@ -585,25 +597,26 @@ enum fork_outcome zab_fork_on_vote(struct zab *z, int64_t from, const struct not
 static bool is_former_member(const struct zab *z, const struct rival *leader)
 {
     int64_t version;
-    return was_standalone(z) && !fork_is_same(&z->ensemble.fork, &leader->fork) && !MUTANT(F14) &&
-           comment_line_parse(leader->text, listed_key, &version, 1) && version > 0;
+    return was_standalone(z) && !divergence_is_same(&z->ensemble.divergence, &leader->divergence) &&
+           !MUTANT(F14) && comment_line_parse(leader->text, listed_key, &version, 1) && version > 0;
 }
 
 /* A learner checks its leader for a diverged history even though it has checked the votes, because
  * the other voters can elect a server whose votes this server ignored. */
-bool zab_fork_admit_leader(struct zab *z, struct slice leaderinfo)
+bool zab_divergence_admit_leader(struct zab *z, struct slice leaderinfo)
 {
     struct ensemble *e = &z->ensemble;
-    struct rival r = { z->learner.leader_sid, leaderinfo, fork_parse(leaderinfo),
+    struct rival r = { z->learner.leader_sid, leaderinfo, divergence_parse(leaderinfo),
                        .list = e->active };
     int64_t digest;
-    bool knows_forks = comment_line_parse(leaderinfo, tree_key, &digest, 1);
-    bool is_rival = knows_forks && find_point(z, &r);
-    if (knows_forks && is_lone(z) && !fork_is_same(&e->fork, &r.fork) && !MUTANT(F14)) {
-        r.point = e->fork.point;
+    bool knows_divergence = comment_line_parse(leaderinfo, tree_key, &digest, 1);
+    bool is_rival = knows_divergence && find_point(z, &r);
+    if (knows_divergence && is_lone(z) && !divergence_is_same(&e->divergence, &r.divergence) &&
+        !MUTANT(F14)) {
+        r.point = e->divergence.point;
         is_rival = true;
     }
-    bool is_open = fork_is_open(&e->fork) || fork_is_open(&r.fork);
+    bool is_open = divergence_is_open(&e->divergence) || divergence_is_open(&r.divergence);
     if ((is_rival || is_former_member(z, &r)) && is_open && has_writes(z, &r)) {
         election_avoid(&z->election, r.sid, z->now_ms + contact_timeout_ms(z));
         note_refusal(z, &r, true);
@@ -616,7 +629,7 @@ bool zab_fork_admit_leader(struct zab *z, struct slice leaderinfo)
         z->learner.wants_snap |= z->wants_snap;
     }
     if (was_standalone(z)) {
-        e->fork.stage = FORK_NONE;
+        e->divergence.stage = DIVERGENCE_NONE;
     }
     if (must_save) {
         save_record(z);
@@ -624,38 +637,38 @@ bool zab_fork_admit_leader(struct zab *z, struct slice leaderinfo)
     return true;
 }
 
-static enum fork_stage stage_after_election(const struct zab *z)
+static enum divergence_stage stage_after_election(const struct zab *z)
 {
     const struct quorum_config *list = z->ensemble.last_seen;
     if (list->voter_count == 1) {
-        return FORK_LONE;
+        return DIVERGENCE_LONE;
     }
-    return zxid_epoch(list->version) == z->leader.epoch ? FORK_GROWN : FORK_REJOINED;
+    return zxid_epoch(list->version) == z->leader.epoch ? DIVERGENCE_GROWN : DIVERGENCE_REJOINED;
 }
 
-void zab_fork_on_established(struct zab *z)
+void zab_divergence_on_established(struct zab *z)
 {
     struct ensemble *e = &z->ensemble;
-    if (e->fork.stage != FORK_STANDALONE && !e->has_yielded) {
+    if (e->divergence.stage != DIVERGENCE_STANDALONE && !e->has_yielded) {
         return;
     }
-    if (e->fork.stage == FORK_STANDALONE) {
-        e->fork.stage = stage_after_election(z);
-        e->fork.sid = e->self_sid;
-        e->fork.epoch = z->leader.epoch;
+    if (e->divergence.stage == DIVERGENCE_STANDALONE) {
+        e->divergence.stage = stage_after_election(z);
+        e->divergence.sid = e->self_sid;
+        e->divergence.epoch = z->leader.epoch;
     }
     e->has_yielded = false;
     save_record(z);
 }
 
-void zab_fork_on_replaced(struct zab *z)
+void zab_divergence_on_replaced(struct zab *z)
 {
     struct ensemble *e = &z->ensemble;
     if (!e->has_yielded) {
         return;
     }
-    if (e->fork.stage == FORK_STANDALONE) {
-        e->fork.stage = FORK_NONE;
+    if (e->divergence.stage == DIVERGENCE_STANDALONE) {
+        e->divergence.stage = DIVERGENCE_NONE;
     }
     e->has_yielded = false;
     save_record(z);
