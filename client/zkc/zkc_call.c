@@ -297,14 +297,14 @@ static void note_stats_locked(struct zkc *z, const struct zkc_call *call,
                               const struct zkc_result *result)
 {
     if (result->stat && call->path && stat_has_times(result->stat)) {
-        zkc_regression_note_locked(z, result->name ? result->name : call->path, result->stat);
+        zkc_lost_changes_note_locked(z, result->name ? result->name : call->path, result->stat);
     }
     for (int i = 0; call->steps && i < call->steps->count; i++) {
         const struct zkc_step_copy *copy = &call->steps->copies[i];
         if (call->steps->ops[i].type == ZOO_DELETE_OP) {
             zkc_witnesses_note_deleted(&z->history.witnesses, copy->path);
         }
-        zkc_regression_note_locked(z, copy->path, &copy->stat);
+        zkc_lost_changes_note_locked(z, copy->path, &copy->stat);
     }
 }
 

@@ -27,7 +27,7 @@
 #include "client/zkc/zkc_anchors.h"
 #include "client/zkc/zkc_dial.h"
 #include "client/zkc/zkc_emulation.h"
-#include "client/zkc/zkc_regression.h"
+#include "client/zkc/zkc_lost_changes.h"
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_read_only.h"
 #include "client/zkc/zkc_trees.h"
@@ -105,7 +105,7 @@ struct zkc {
     bool stopping;              /* by lock */
     _Atomic int64_t lost_ms;    /* changed by lock: monotonic time when the connection went away */
     _Atomic int64_t heard_ms;   /* monotonic, of the last packet in a session, or of the start */
-    struct zkc_regression history; /* by lock */
+    struct zkc_lost_changes history; /* by lock */
     struct zkc_anchors anchors;    /* by lock */
     uint64_t connections;          /* by lock */
     int64_t asked_ms;              /* by lock: monotonic, of the last call or ping that was sent */

@@ -68,7 +68,7 @@ static void on_connected(struct zkc *z, zhandle_t *zh, bool read_only)
              (unsigned long long)id->client_id, server, zoo_recv_timeout(zh), is_new ? " new" : "");
     z->callbacks.on_state(z->callbacks.owner, is_new ? ZKC_NEW_SESSION : ZKC_CONNECTED);
     if (!is_new) {
-        zkc_regression_check(z);
+        zkc_lost_changes_check(z);
     }
 }
 

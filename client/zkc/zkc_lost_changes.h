@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#ifndef CLIENT_ZKC_ZKC_REGRESSION_H
-#define CLIENT_ZKC_ZKC_REGRESSION_H
+#ifndef CLIENT_ZKC_ZKC_LOST_CHANGES_H
+#define CLIENT_ZKC_ZKC_LOST_CHANGES_H
 
 /*
  * Detects that the ensemble's zxid has gone backwards: the ensemble was restored from a backup or
@@ -26,7 +26,7 @@
 struct Stat;
 struct zkc;
 
-struct zkc_regression {
+struct zkc_lost_changes {
     int64_t zxid;                   /* the highest zxid seen in the Stat of a reply */
     struct zkc_witnesses witnesses; /* the recently changed znodes that this session has seen */
     /* The path of a recently changed znode that the mount was not permitted to read after a
@@ -42,11 +42,11 @@ struct zkc_refusal {
 
 /* Records the Stat from a reply, so that a later check can detect that the ensemble has lost the
  * change. */
-void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
+void zkc_lost_changes_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
 /* Checks after a reconnect that the changes which the mount has seen still exist. This takes one
  * read, plus one more for each recorded znode that has changed again since. The replies arrive on
  * the I/O thread. */
-void zkc_regression_check(struct zkc *z);
+void zkc_lost_changes_check(struct zkc *z);
 /*
  * Finds out why the servers refuse the session. A server refuses a client whose zxid is ahead of
  * its own, and gives no reason. That server may only be lagging, and then another server accepts
@@ -59,6 +59,6 @@ void zkc_regression_check(struct zkc *z);
  *     seen a later zxid that it never passed on. A new handle, which has seen no zxid, then
  *     resumes the session.
  */
-void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms);
+void zkc_lost_changes_on_refusal(struct zkc *z, int64_t now_ms);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/zkc/zkc_regression.h"
+#include "client/zkc/zkc_lost_changes.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -12,9 +12,9 @@
 #include "client/zkc/zkc_io.h"
 #include "client/zkc/zkc_session.h"
 
-void zkc_regression_note_locked(struct zkc *z, const char *path, const struct Stat *stat)
+void zkc_lost_changes_note_locked(struct zkc *z, const char *path, const struct Stat *stat)
 {
-    struct zkc_regression *h = &z->history;
+    struct zkc_lost_changes *h = &z->history;
     if (zkc_newest_zxid(stat) > h->zxid) {
         h->zxid = zkc_newest_zxid(stat);
     }
@@ -54,7 +54,7 @@ static bool is_ahead_of(struct zkc *z, int64_t zxid)
     return zxid < seen;
 }
 
-void zkc_regression_on_refusal(struct zkc *z, int64_t now_ms)
+void zkc_lost_changes_on_refusal(struct zkc *z, int64_t now_ms)
 {
     struct zkc_refusal *r = &z->refusal;
     int64_t theirs = zkc_discovery_take_zxid(z->dial.discovery);
@@ -167,7 +167,7 @@ static void on_witness(void *arg, const struct zkc_result *result)
     read_witness(c);
 }
 
-void zkc_regression_check(struct zkc *z)
+void zkc_lost_changes_check(struct zkc *z)
 {
     struct check *c = xcalloc(1, sizeof(*c));
     c->zkc = z;
