@@ -6,7 +6,7 @@
 #include "common/log.h"
 #include "fusefs/runtime/session_io.h"
 #include "fusefs/runtime/runtime.h"
-#include "fusefs/runtime/visibility.h"
+#include "fusefs/runtime/proc_access.h"
 
 /* libfuse before 3.17 lacks these capability flags, so session_io.c sets them in the FUSE_INIT
  * reply instead. */
@@ -25,7 +25,7 @@ bool negotiate_maps_direct_files(const struct fusefs *fs)
 static void choose_read_mode(struct fusefs *fs)
 {
     struct fusefs_options *o = &fs->options;
-    if (!fs->can_map_direct_files && !o->direct_io && !visibility_limit(o->allow_other)) {
+    if (!fs->can_map_direct_files && !o->direct_io && !proc_access_limit(o->allow_other)) {
         pthread_mutex_lock(&fs->lock);
         o->page_cache = true;
         pthread_mutex_unlock(&fs->lock);
@@ -38,11 +38,11 @@ void negotiate_log(struct fusefs *fs)
     if (atomic_fetch_add(&fs->negotiate_log_calls, 1) != 1) {
         return;
     }
-    const char *limit = visibility_limit(o->allow_other);
+    const char *limit = proc_access_limit(o->allow_other);
     if (limit) {
         log_info("fusefs", "cannot inspect all callers: %s", limit);
     }
-    if (visibility_hides_syscalls()) {
+    if (proc_access_hides_syscalls()) {
         log_info("fusefs",
                  "kernel.yama.ptrace_scope hides the system calls of callers: directory walks "
                  "set watches, and with page_cache more reads can mix two versions");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fusefs/runtime/visibility.h"
+#include "fusefs/runtime/proc_access.h"
 
 #include <linux/capability.h>
 #include <stdio.h>
@@ -24,7 +24,7 @@ static bool has_cap_sys_ptrace(void)
            (data[CAP_TO_INDEX(CAP_SYS_PTRACE)].effective & CAP_TO_MASK(CAP_SYS_PTRACE));
 }
 
-bool visibility_hides_syscalls(void)
+bool proc_access_hides_syscalls(void)
 {
     FILE *file = fopen("/proc/sys/kernel/yama/ptrace_scope", "re");
     if (!file) {
@@ -35,7 +35,7 @@ bool visibility_hides_syscalls(void)
     return scope == '3' || ((scope == '1' || scope == '2') && !has_cap_sys_ptrace());
 }
 
-const char *visibility_limit(bool allows_other_users)
+const char *proc_access_limit(bool allows_other_users)
 {
     if (!is_in_initial_pid_namespace()) {
         return "the daemon has its own PID namespace. For callers outside it, replacers= is off, "
