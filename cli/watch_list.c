@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/path_below.h"
 #include "common/xalloc.h"
 
 static struct watch_entry *find(const struct watch_list *list, const char *path)
@@ -57,19 +58,13 @@ unsigned watch_list_kinds(const struct watch_list *list, const char *path)
     return entry ? entry->kinds : 0;
 }
 
-/* Is path at or below top? */
-static bool is_within(const char *path, const char *top)
-{
-    size_t len = strcmp(top, "/") == 0 ? 0 : strlen(top);
-    return strncmp(path, top, len) == 0 && (path[len] == '/' || !path[len]);
-}
-
 bool watch_list_covers(const struct watch_list *list, const char *path, bool is_child_event)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct watch_entry *entry = &list->entry[i];
         if ((entry->kinds & WATCH_PERSISTENT && strcmp(entry->path, path) == 0) ||
-            (entry->kinds & WATCH_RECURSIVE && !is_child_event && is_within(path, entry->path))) {
+            (entry->kinds & WATCH_RECURSIVE && !is_child_event &&
+             path_is_within(path, entry->path))) {
             return true;
         }
     }

@@ -5,20 +5,14 @@
 #include <string.h>
 #include <zookeeper/zookeeper.h>
 
-static bool is_below(const char *path, const char *ancestor, size_t ancestor_len)
-{
-    if (ancestor_len == 1) {
-        return path[1] != '\0';
-    }
-    return strncmp(path, ancestor, ancestor_len) == 0 && path[ancestor_len] == '/';
-}
+#include "common/path_below.h"
 
 void zkc_anchors_forget(struct zkc_anchors *a, const char *path)
 {
     size_t len = strlen(path);
     for (size_t i = a->count; i > 0; i--) {
         struct zkc_anchor *anchor = &a->entries[i - 1];
-        if (strcmp(anchor->path, path) == 0 || is_below(anchor->path, path, len)) {
+        if (path_is_within_len(anchor->path, anchor->path_len, path, len)) {
             a->count--;
             memmove(anchor, &a->entries[a->count], sizeof(*anchor));
         }
@@ -45,12 +39,13 @@ void zkc_anchors_note(struct zkc_anchors *a, const char *path, const struct Stat
     if (stat->czxid == 0 || stat->ephemeralOwner != 0) {
         return;
     }
+    size_t len = strlen(path);
     for (size_t i = 0; i < a->count; i++) {
-        if (is_below(path, a->entries[i].path, a->entries[i].path_len)) {
+        const struct zkc_anchor *above = &a->entries[i];
+        if (above->path_len < len && path_is_within_len(path, len, above->path, above->path_len)) {
             return;
         }
     }
-    size_t len = strlen(path);
     if (len >= ZKC_ANCHOR_PATH_BYTES) {
         return;
     }

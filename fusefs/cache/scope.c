@@ -4,13 +4,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "common/path_below.h"
 #include "common/xalloc.h"
-
-static bool contains(const char *top, size_t top_len, const char *path, size_t path_len)
-{
-    return top_len <= path_len && memcmp(top, path, top_len) == 0 &&
-           (top_len == 1 || top_len == path_len || path[top_len] == '/');
-}
 
 enum scope scope_of(const char *paths, const char *path)
 {
@@ -18,10 +13,10 @@ enum scope scope_of(const char *paths, const char *path)
     size_t path_len = strlen(path);
     for (const char *top = paths; *top;) {
         size_t len = strcspn(top, ":");
-        if (contains(top, len, path, path_len)) {
+        if (path_is_within_len(path, path_len, top, len)) {
             return SCOPE_INSIDE;
         }
-        if (contains(path, path_len, top, len)) {
+        if (path_is_within_len(top, len, path, path_len)) {
             scope = SCOPE_ANCESTOR;
         }
         top += len + (top[len] == ':');

@@ -6,6 +6,7 @@
 
 #include "common/list.h"
 #include "common/log.h"
+#include "common/path_below.h"
 #include "common/xalloc.h"
 #include "client/base/acl_metadata.h"
 #include "client/base/acl_text.h"
@@ -171,17 +172,11 @@ bool deferred_unlink_hide_names(const struct core *core, const struct inode *dir
 
 /* ---- waiting for their end --------------------------------------------------------------------------------------------- */
 
-static bool is_below(const char *path, const char *top)
-{
-    size_t len = strcmp(top, "/") == 0 ? 0 : strlen(top);
-    return strncmp(path, top, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
 /* Whether there is something to wait for at the path or below it. */
 static bool must_wait(const struct core *core, const char *top)
 {
     list_for_each (l, &core->unlinks->all) {
-        if (is_below(list_entry(l, struct deferred_unlink, link)->path, top)) {
+        if (path_is_within(list_entry(l, struct deferred_unlink, link)->path, top)) {
             return core->phase != CORE_CLOSED;
         }
     }
@@ -199,7 +194,7 @@ void deferred_unlink_flush(struct core *core, const char *path, void (*done)(voi
     list_push_back(&core->unlinks->waiters, &w->link);
     list_for_each (l, &core->unlinks->all) {
         struct deferred_unlink *a = list_entry(l, struct deferred_unlink, link);
-        a->deadline_ms = is_below(a->path, path) ? 0 : a->deadline_ms;
+        a->deadline_ms = path_is_within(a->path, path) ? 0 : a->deadline_ms;
     }
     if (core->session.is_connected) {
         deferred_unlink_start_due(core);
