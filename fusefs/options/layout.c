@@ -14,12 +14,14 @@
  * path, so that they can be combined. */
 #define LOCK_DIR "/zkfs/locks"
 
-enum { DIRS_MAX = 8 };
+/* Makes the list of patterns for layout.dirs. The compiler chooses the size of the array, so the
+ * list always fits and always ends with NULL. */
+#define DIRS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 /* The options that one layout sets. A field that is 0 or NULL leaves its option at the default. */
 struct layout {
     const char *name;
-    const char *dirs[DIRS_MAX]; /* ends with NULL */
+    const char *const *dirs; /* ends with NULL */
     const char *dir_data;
     int name_max;
     bool excludes_dir_data; /* cancels any dir_data= that another layout sets */
@@ -31,31 +33,31 @@ struct layout {
 static const struct layout layouts[] = {
     {
         .name = "clickhouse",
-        .dirs = { "/clickhouse/tables/*/*/replicas/*/queue" },
+        .dirs = DIRS("/clickhouse/tables/*/*/replicas/*/queue"),
     },
     {
         .name = "dubbo",
-        .dirs = { "/dubbo/*/providers", "/dubbo/*/consumers", "/dubbo/*/routers",
-                  "/dubbo/*/configurators", "/dubbo/config/*", "/services", "/services/*" },
+        .dirs = DIRS("/dubbo/*/providers", "/dubbo/*/consumers", "/dubbo/*/routers",
+                     "/dubbo/*/configurators", "/dubbo/config/*", "/services", "/services/*"),
         .name_max = 255,
     },
     {
         .name = "hbase",
-        .dirs = { "/hbase/rs", "/hbase/backup-masters" },
+        .dirs = DIRS("/hbase/rs", "/hbase/backup-masters"),
         .dir_data = "_data",
     },
     {
         .name = "kafka",
-        .dirs = { "/brokers/topics/*" },
+        .dirs = DIRS("/brokers/topics/*"),
         .dir_data = "_data",
     },
     {
         .name = "patroni",
-        .dirs = { "/service/*/members" },
+        .dirs = DIRS("/service/*/members"),
     },
     {
         .name = "solr",
-        .dirs = { "/live_nodes", "/configs/*" },
+        .dirs = DIRS("/live_nodes", "/configs/*"),
         /* With dir_data=, rsync --delete would erase the value of a configset's own znode,
          * {"trusted":false}. */
         .excludes_dir_data = true,
@@ -68,7 +70,7 @@ static const struct layout layouts[] = {
     },
     {
         .name = "spring",
-        .dirs = { "/services", "/services/*", "/config", "/config/*" },
+        .dirs = DIRS("/services", "/services/*", "/config", "/config/*"),
     },
     { .name = NULL },
 };
