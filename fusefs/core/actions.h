@@ -38,8 +38,8 @@ enum zk_request_kind {
     ZK_REQUEST_WATCH_TREE,
     ZK_REQUEST_UNWATCH_TREE,
     ZK_REQUEST_THIN_WATCHES,
-    /* Cancels the write that has the given id, if that write has not been sent yet. The cancel
-     * request itself completes immediately. */
+    /* Cancels the ZooKeeper write that is identified by zk_request.id, if that write has not been
+     * sent yet. The cancel request itself completes immediately. */
     ZK_REQUEST_CANCEL,
     /* A timer, which completes with ZOK after delay_ms, or with ZCLOSING if it ends early. */
     ZK_REQUEST_TIMER,
@@ -50,8 +50,8 @@ static inline bool zk_request_is_read(enum zk_request_kind kind)
     return kind <= ZK_REQUEST_GET_ACL;
 }
 
-/* A request to ZooKeeper, or a timer. The core owns the structure, and frees it in the step that
- * handles its MOUNT_ON_REPLY event. */
+/* A request to ZooKeeper, or a timer. The core owns the structure, and frees it when mount_step
+ * handles the request's MOUNT_ON_REPLY event. */
 struct zk_request {
     struct list link; /* for use by the I/O layer until the request is sent */
     void *sender;     /* for use by the I/O layer */
@@ -79,8 +79,8 @@ struct zk_request {
     bool is_change;          /* the request is counted in core.pending_changes */
     bool is_awaited;         /* the request is counted in requests.awaited */
     unsigned weight;         /* the amount that this request adds to requests.background */
-    /* The latest delay before retrying this request after it was refused, or 0 if there was no
-     * retry. */
+    /* If the server has refused this request, this is the delay before the most recent retry. It is
+     * 0 if the request has not been retried. */
     int retry_ms;
     zkc_after_fn wake;
     void *arg;
@@ -103,27 +103,28 @@ enum caller {
     CALLER_STOPS,
 };
 
-/* The facts that the core can look up in /proc about the thread in proc_query.thread. The comment
- * on each kind describes the result, which is stored in proc_query.found. Unless noted otherwise, a
- * boolean result is false if the daemon cannot see the thread. */
+/* The facts that the core can look up in /proc about the thread proc_query.thread. The result of a
+ * query is stored in proc_query.found. Unless noted otherwise, a boolean result is false if the
+ * daemon cannot see the thread. */
 enum proc_query_kind {
     PROC_QUERY_SIGNALS, /* the enum caller value for the thread's pending signals */
     PROC_QUERY_PROCESS, /* the thread's process id, or 0 if the thread is not visible */
-    /* The monotonic start time of the thread's program if the mount option `replacers` names that
-     * program, and -1 otherwise. */
+    /* If the thread's program is listed in the mount option `replacers=`, the result is the
+     * monotonic time at which that program started. Otherwise the result is -1. */
     PROC_QUERY_REPLACER,
     /* The thread's offset in the file that st_ino identifies, or -1 if the file is not open or the
      * offset is unknown. */
     PROC_QUERY_OFFSET,
     PROC_QUERY_IS_ALIVE,  /* whether the process still runs */
     PROC_QUERY_IS_UMOUNT, /* whether the program is umount(8) */
-    /* Whether the thread's current system call only reads the path that it is looking up. */
+    /* The result is true if the thread's current system call looks up a path only in order to read,
+     * and not to change anything. */
     PROC_QUERY_ONLY_READS,
-    /* Whether the thread in proc_query.opener belongs to the same process as the queried thread, or
-     * PROC_QUERY_UNKNOWN. */
+    /* The result says whether the threads proc_query.opener and proc_query.thread belong to the
+     * same process. It is PROC_QUERY_UNKNOWN if that cannot be determined. */
     PROC_QUERY_IS_SAME_PROCESS,
-    /* Whether the thread's process, or a child of that process, has the file st_ino open for
-     * writing, or PROC_QUERY_UNKNOWN. */
+    /* The result says whether the thread's process, or a child of that process, has the file
+     * proc_query.st_ino open for writing. It is PROC_QUERY_UNKNOWN if that cannot be determined. */
     PROC_QUERY_HAS_WRITER,
     PROC_QUERY_IS_TRUNCATE,    /* whether the thread's current system call is truncate(2) */
     PROC_QUERY_EDITS_IN_PLACE, /* whether the thread's command line has the option -i.tmp */
@@ -187,10 +188,11 @@ enum action_kind {
     ACTION_INVAL_ENTRY, /* invalidate the entry named `text` in the directory `ino` */
     /* Like ACTION_INVAL_ENTRY, but for a deleted file, whose node id is in `number`. */
     ACTION_DELETE_ENTRY,
-    /* Make the event helper process raise an inotify event. `number` is the enum event_kind, `text`
-     * is the path, and `more` is the old path if the event is a rename. */
+    /* Raise an inotify event through the event helper, a child process that makes system calls on
+     * the mount. `number` is the enum event_kind, and `text` is the path. For a rename, `more` is
+     * the old path. */
     ACTION_RAISE,
-    ACTION_SHRINK, /* have the event helper make the kernel evict all unused dentries */
+    ACTION_SHRINK, /* make the kernel evict all unused dentries, through a helper process */
     /* The remaining actions are neither FUSE replies nor kernel notifications. */
     ACTION_PROC_QUERY, /* run the /proc query in `query`, and fill in its result */
     /* Format the struct report that `more` points to. Store the resulting string in `text` and its
@@ -199,11 +201,12 @@ enum action_kind {
     /* Write `text` to the log. `number` is the enum log_level, and `module` is the name of the
      * logging module. */
     ACTION_LOG,
-    /* Record in the state that is saved for a successor daemon that the FUSE request in `begun` has
-     * already had effects. If `number` is not 0, also record that the request has succeeded. */
+    /* Record that the FUSE request in `begun` has already had side effects. The record is saved for
+     * the next daemon, in case one takes over the mount. If `number` is not 0, also record that the
+     * request has succeeded. */
     ACTION_BEGUN,
     ACTION_TRIM,    /* return free memory to the system; `number` bytes have been freed */
-    ACTION_DRAINED, /* report, after MOUNT_ON_STOP, that nothing is left to be stored */
+    ACTION_DRAINED, /* report that all in-memory data has been stored after MOUNT_ON_STOP */
     /* Do nothing. The action serves as a barrier: its completion shows the core that the preceding
      * actions are complete. */
     ACTION_NOTHING,
@@ -213,8 +216,8 @@ enum action_kind {
 enum action_report {
     REPORT_NEVER,
     REPORT_FAILURE,
-    /* Report the action if it has failed, or if another step has run since the step that returned
-     * it. */
+    /* Send MOUNT_ON_DONE if the action has failed. Also send it if mount_step has been called again
+     * since the action was returned. */
     REPORT_DOUBT,
     REPORT_ALWAYS,
 };
@@ -243,8 +246,8 @@ struct action {
     void *arg;
 };
 
-/* The number of actions that a step can return without allocating memory. Most steps stay within
- * this number. */
+/* The number of actions that one call of mount_step can return without allocating memory. Most
+ * calls stay within this number. */
 enum { ACTIONS_INLINE = 4 };
 
 /* The output of one call of mount_step. The structure must not be copied. */
@@ -253,14 +256,15 @@ struct mount_actions {
     size_t count;
     size_t cap;
     struct list zk_requests; /* struct zk_request, oldest first */
-    /* If not 0, the FUSE request that this step handled has not been replied to yet. If the calling
-     * process then receives a signal, the I/O layer sends MOUNT_ON_SIGNAL with this id. */
+    /* The id of the FUSE request that mount_step has just handled, if that request is still waiting
+     * for its reply, and otherwise 0. If the calling process later receives a signal, the I/O layer
+     * sends MOUNT_ON_SIGNAL with this id. */
     uint64_t waiting_id;
     /* The monotonic time at which the next MOUNT_ON_NOTIFY is due, or INT64_MAX if none is due. */
     int64_t notify_ms;
-    /* True if the step handled the reply to a ZooKeeper read, and its only actions are further
-     * reads. A successor daemon can treat that reply as lost, so the I/O layer may postpone
-     * mount_save until a later step. */
+    /* True if this call of mount_step handled the reply to a ZooKeeper read, and produced no
+     * actions except further reads. The I/O layer may then postpone mount_save, because a new
+     * daemon that takes over the mount can treat the reply as lost. */
     bool only_reads;
     struct action inline_storage[ACTIONS_INLINE];
 };

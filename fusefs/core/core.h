@@ -5,8 +5,8 @@
 /*
  * Defines the state of one mount, which is private to fusefs/core. Every function of the core runs
  * inside a call of mount_step (mount.h), so there is no concurrency. An operation that has to wait
- * keeps its FUSE request (request.h) and a reference to each inode that it needs. It then continues
- * in a callback during a later step (zk_request.h, action.h).
+ * keeps its FUSE request (request.h) and a reference to each inode that it needs. The operation
+ * then continues in a callback, during a later call of mount_step (zk_request.h, action.h).
  *
  * The core is divided into the following layers, lowest first. Each layer uses only the layers
  * listed before it, and mount.c dispatches events to all of them.
@@ -93,7 +93,7 @@ struct core {
     int64_t started_ms;
     enum core_phase phase;
 
-    /* The output and the time of the step that is currently running. */
+    /* The actions that the current call of mount_step will return, and the time of that call. */
     struct mount_actions *actions;
     struct mount_time now;
     struct zkc_state session;
@@ -101,14 +101,15 @@ struct core {
 
     int64_t session_changes;    /* how often the session's state has changed so far */
     int64_t expired_session_id; /* the last session that is known to have expired, or 0 */
-    /* The zxid up to which the previous connection delivered all watch events; see rescan.h. */
+    /* The previous connection to ZooKeeper delivered all watch events up to this zxid; see
+     * rescan.h. */
     int64_t notified_zxid;
     unsigned tree_watch_round; /* the number of connections so far; see tree_watch.c */
-    /* The number of ZooKeeper requests that have been issued, or deferred by a timer, and whose
-     * reply has not been handled yet. */
+    /* The number of ZooKeeper requests whose reply has not been handled yet. This includes reads
+     * that are still waiting for a timer before they are sent. */
     size_t pending_requests;
     size_t pending_changes; /* how many of the pending requests are writes */
-    bool has_locks;         /* a lock was held or awaited when the current step began */
+    bool has_locks;         /* a lock was held or awaited when this call of mount_step began */
 
     struct stats stats;
 
@@ -139,10 +140,10 @@ struct core {
     struct stale_retries *stale_retries;
     struct list appenders; /* appending handles, oldest first; see writeback_timer.h */
     struct writeback_timer *writeback;
-    /* The number of commits that no FUSE request is waiting for. An unmount waits until they have
-     * finished. */
+    /* The number of saves of files to ZooKeeper that are in progress although no FUSE request is
+     * waiting for them. An unmount waits until these saves have finished. */
     unsigned unattended_commits;
-    bool has_warned_of_mode; /* see posix.h */
+    bool has_warned_of_mode; /* a warning about a file mode has been logged; see posix.h */
 
     /* compat/ */
     struct deferred_unlinks *unlinks;
@@ -159,7 +160,7 @@ struct core {
     struct lockers *lockers;
 
     /* control/ */
-    struct list services; /* see control_service.h */
+    struct list services; /* the znodes registered through .zk/service; see control_service.h */
 
     /* ops/ */
     struct list dirs;         /* each struct dir_handle that the kernel has open */

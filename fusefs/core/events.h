@@ -3,7 +3,7 @@
 #define FUSEFS_CORE_EVENTS_H
 
 /* Defines the events that the I/O layer passes to mount_step, the entry point of the mount's core.
- * mount.h explains the terms step, event helper and takeover. */
+ * See mount.h for an overview. */
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -71,7 +71,7 @@ struct op {
     pid_t thread;
     uid_t uid; /* the caller's file system user and group */
     gid_t gid;
-    bool is_helper; /* the caller is the event helper */
+    bool is_helper; /* the caller is the helper process that raises inotify events */
     /* The value that the inode's invalidation counter (mount_time.notifications) had when the
      * request arrived. */
     unsigned notifications;
@@ -96,9 +96,9 @@ struct op {
     struct flock range;           /* the lock, for OP_GETLK and OP_SETLK */
     struct fuse_pollhandle *poll; /* for OP_POLL; the core takes ownership; may be NULL */
     uint64_t poll_id;             /* for OP_POLL, the kernel's id of the poll handle */
-    void *source;                 /* private to the I/O layer; valid during the step */
-    /* True if the previous daemon had already begun this operation before the takeover
-     * (ACTION_BEGUN), so that the operation may have had effects. */
+    void *source;                 /* private to the I/O layer; valid until mount_step returns */
+    /* True if the previous daemon had already begun this operation (ACTION_BEGUN) when this daemon
+     * took over the mount. The operation may then have had side effects. */
     bool is_begun;
 };
 
@@ -108,8 +108,8 @@ struct op {
  * sets. */
 enum mount_event_kind {
     MOUNT_ON_START, /* always the first event */
-    /* Restore the previous daemon's state from the member `saved`. If the mount is being taken
-     * over, this is the second event. */
+    /* Restore the previous daemon's state from the member `saved`. When this daemon takes over a
+     * mount, this event directly follows MOUNT_ON_START. */
     MOUNT_ON_RESTORE,
     MOUNT_ON_MOUNTED, /* the kernel has mounted the file system */
     MOUNT_ON_READY,   /* the daemon has reported its start, and the log is open */
@@ -124,9 +124,9 @@ enum mount_event_kind {
     MOUNT_ON_CHILD,
     MOUNT_ON_SESSION, /* the session's state has changed; sets `session` */
     MOUNT_ON_DONE,    /* `action` has completed; `err` is 0 or a negative errno */
-    MOUNT_ON_NOTIFY,  /* a notifier thread is idle */
-    /* Another daemon is about to take over the mount, so the core must finish the work that the
-     * saved state does not cover. */
+    MOUNT_ON_NOTIFY,  /* a thread that sends notifications to the kernel is idle */
+    /* Another daemon is about to take over the mount. The core must now finish any work that the
+     * new daemon could not resume from the saved state. */
     MOUNT_ON_LEAVE,
     MOUNT_ON_DETACHED, /* the kernel has unmounted, and discarded its queued requests */
     MOUNT_ON_STOP,     /* shutdown begins; store the files that are only in memory */
@@ -142,10 +142,10 @@ struct mount_time {
     int64_t us;      /* monotonic */
     int64_t ms;      /* monotonic */
     int64_t wall_ms; /* since 1970 */
-    /* An array of sequence counters, indexed by node id modulo MOUNT_NOTIFICATION_COUNTS. An
-     * inode's counter advances before and after each ACTION_INVAL_ATTR and ACTION_INVAL_PAGES. The
-     * core needs the counters because the kernel discards attributes that it requested before an
-     * invalidation. */
+    /* An array of counters of kernel cache invalidations, indexed by node id modulo
+     * MOUNT_NOTIFICATION_COUNTS. An inode's counter advances before and after each
+     * ACTION_INVAL_ATTR and ACTION_INVAL_PAGES. The core needs the counters because the kernel
+     * discards the attributes in a reply if the inode was invalidated after the request. */
     const atomic_uint *notifications;
 };
 
@@ -153,8 +153,8 @@ struct mount_time {
 struct mount_saved {
     const uint8_t *log;
     size_t len;
-    /* The step sets this member. If it is false, the saved log is damaged, and the mount must not
-     * serve requests. */
+    /* mount_step sets this member to report whether it has restored the state. If it is false, the
+     * saved state is damaged, and the mount must not serve requests. */
     bool is_restored;
     /* True if this daemon logs in to ZooKeeper with other credentials than the previous daemon did.
      * The mount must then not serve the cached znode values from the saved state. */
@@ -167,8 +167,8 @@ struct mount_event {
     struct mount_time now;
     struct zkc_state state;
     const struct identity *identity; /* the session's identity, or NULL if it is unchanged */
-    /* The following members are set depending on the kind of event. The pointers are borrowed for
-     * the duration of the step. */
+    /* Which of the following members are set depends on the kind of event. The pointers are
+     * borrowed until mount_step returns. */
     const struct op *op;
     uint64_t id;
     struct zk_request *zk_request;

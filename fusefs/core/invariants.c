@@ -8,8 +8,8 @@
 #include "fusefs/core/file/memfile.h"
 #include "fusefs/core/mount.h"
 
-/* Stores the rule in *broken if the rule does not hold, unless an earlier rule is already stored
- * there. */
+/* Reports a violated invariant. If `holds` is false, stores the invariant's description, `rule`, in
+ * *broken, unless *broken already describes an earlier violation. */
 static void require(const char **broken, bool holds, const char *rule)
 {
     if (!holds && !*broken) {

@@ -74,50 +74,57 @@ struct core *mount_new(const struct mount_setup *setup);
  * replies. */
 void mount_step(struct core *core, const struct mount_event *event, struct mount_actions *actions);
 
-/* Returns a static string that describes the first invariant that the last step left broken, or
- * NULL if all invariants hold. The function visits every inode, so only tests and the simulator
+/* Checks the core's invariants. Returns a static string that describes the first broken invariant,
+ * or NULL if all invariants hold. The function visits every inode, so only tests and the simulator
  * call it. */
 const char *mount_find_broken_invariant(struct core *core);
 
-/* Appends to the log the state that a successor daemon needs in order to take over the mount. It
- * appends the whole state if is_whole is true, and otherwise the changes since the last call. The
- * caller must save the state after a step and before executing that step's actions, or a successor
- * cannot continue from the log. The exception is a step that sets mount_actions.only_reads. */
+/*
+ * Appends to the log the state that the next daemon needs in order to take over the mount. Appends
+ * the whole state if is_whole is true, and otherwise the changes since the last call.
+ *
+ * Call this function after each mount_step, and before executing the returned actions. Otherwise
+ * the next daemon cannot continue from the log. The call may be skipped if mount_actions.only_reads
+ * is set.
+ */
 void mount_save(struct core *core, struct record_log *log, bool is_whole);
 
 /* Starts an incremental copy of the mount's whole state. Each later call of mount_save appends a
  * few hundred more inodes to the log. */
 void mount_begin_copy(struct core *core);
-/* Returns true while the copy that mount_begin_copy started is in progress. Once the copy is
- * complete, a successor daemon needs no record from before it. */
+/* Returns true while the copy of the mount's state that mount_begin_copy started is in progress.
+ * Once the copy is complete, a daemon that takes over the mount no longer needs the log records
+ * from before the copy. */
 bool mount_is_copying(const struct core *core);
 
 /* Returns the number of inodes. A copy of the mount's whole state has one record for each inode. */
 size_t mount_inode_count(const struct core *core);
 
-/* Returns true if a ZooKeeper write is in flight. */
+/* Returns true if a ZooKeeper write is in flight, or if an operation is waiting for a deferred
+ * unlink to finish. */
 bool mount_is_changing(const struct core *core);
-/* Returns true if a write that MOUNT_ON_LEAVE is trying to cancel has no result yet. If the result
- * turns out to be ZKC_WITHDRAWN, the write was never sent, and its FUSE request fails with
- * EINTR. */
+/* Returns true if the mount is still trying to cancel a ZooKeeper write after MOUNT_ON_LEAVE. If
+ * the cancellation succeeds, the write is never sent and ends with ZKC_WITHDRAWN. The FUSE request
+ * that issued the write then fails with EINTR. */
 bool mount_is_withdrawing(const struct core *core);
 
-/* Returns true if the holder of a lock may still rely on the lease that it read from the attribute
- * user.zk.lease. Closing the session would release the lock before the lease ends. */
+/* Returns true if a program that holds a lock has read a lease from the attribute user.zk.lease,
+ * and that lease has not ended yet. Closing the session now would release the lock while the
+ * program still relies on it. */
 bool mount_has_lease(const struct core *core, int64_t now_ms);
 
 /* Returns true if the watch event concerns a directory that is marked with user.zk.quiet: either
  * its list of entries or the data of one of its entries has changed. */
 bool mount_is_quiet_event(const struct core *core, int type, const char *path);
 
-/* Calls fn for each file that still exists only in memory, so that the caller can rescue its
- * contents. It skips files that are deleted or had a write error, and new files that are still
- * being written, unless they are being appended to. */
+/* Calls fn for each file that still exists only in memory, so that the caller can rescue the
+ * contents. Deleted files and files with a write error are skipped. New files that are still being
+ * written are skipped too, unless they were opened with O_APPEND and are not empty. */
 void mount_each_unstored(const struct core *core,
                          void (*fn)(void *arg, const char *path, const char *bytes, size_t len),
                          void *arg);
 
-/* Frees the mount, after its last step. */
+/* Frees the mount. Call this after the last call of mount_step. */
 void mount_free(struct core *core);
 
 #endif

@@ -14,13 +14,14 @@ struct fusefs_options;
  * options. */
 struct mount_predecessor {
     bool has_posix;
-    bool has_other_acl; /* its option acl differs from the new daemon's */
+    bool has_other_acl; /* the previous daemon's option `acl=` differs from the new daemon's */
     int session_timeout_ms;
     int max_data;
 };
 
-/* Checks whether the mount that saved this log can continue with the given options. Returns NULL if
- * it can, and otherwise a string with the reason, which the caller frees. */
+/* Checks whether a new daemon with the given options can take over the mount whose state is saved
+ * in `log`. Returns NULL if it can. Otherwise returns a string with the reason, which the caller
+ * frees. */
 char *mount_find_conflict(const uint8_t *log, size_t len, const struct fusefs_options *options,
                           const struct mount_predecessor *known);
 /* Returns true if the mount that saved this log was read-only. */
@@ -33,9 +34,10 @@ enum mount_access {
     MOUNT_ACCESS_DELETE,
 };
 
-/* Calls fn for each path that the mount saved in this log needs access to. These paths are its open
- * files, its files with unstored data, some of the directories that it may read, and the znodes of
- * its locks and services. */
+/* Calls fn for each path to which a new daemon needs access in order to take over the mount whose
+ * state is saved in `log`. The paths are the mount's open files, its files with data not yet stored
+ * in ZooKeeper, and some of the directories that it may read. They also include the znodes of its
+ * locks and of its registrations in .zk/service. */
 void mount_each_access(const uint8_t *log, size_t len,
                        void (*fn)(void *arg, enum mount_access access, const char *path),
                        void *arg);

@@ -24,8 +24,8 @@ const char *alias_show(const char *name, int name_max, char buffer[ALIAS_SIZE]);
  * alias. The caller frees the copy. */
 char *alias_show_path(const char *path, int name_max);
 
-/* Returns the length of the part of an alias that was taken from the original name, or 0 if name is
- * not an alias. */
+/* Returns the length of the prefix that an alias (a shortened file name) shares with the original
+ * znode name. Returns 0 if `name` is not an alias. */
 size_t alias_prefix_len(const char *name);
 
 #endif

@@ -71,8 +71,8 @@ struct failure failure_from_zk(int rc);
  * errno_from_zk returns. */
 struct failure failure_from_create(int rc);
 
-/* Returns the cause to log for an errno that was inherited from the previous daemon in a
- * takeover. */
+/* Returns the cause to log for an errno that this daemon inherited when it took over the mount from
+ * the previous daemon. */
 enum cause cause_after_takeover(int err);
 
 #endif

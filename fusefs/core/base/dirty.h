@@ -3,12 +3,12 @@
 #define FUSEFS_CORE_BASE_DIRTY_H
 
 /*
- * Tracks which objects a step of the core may have changed, so that only the changed objects are
- * saved for a daemon that later takes over the mount.
+ * Tracks which objects a call of mount_step may have changed. Only these dirty objects are saved
+ * for a daemon that later takes over the mount.
  *
- * Taking or dropping a reference marks an object as dirty, which covers the first and the last step
- * of an operation that waits. Code that changes an object at any other time, including the steps in
- * between, must call dirty_note. inode_pin does not mark the inode.
+ * Taking or dropping a reference marks an object as dirty. So an operation that waits for a reply
+ * marks its objects automatically when it starts and when it ends. Code that changes an object at
+ * any other time must call dirty_note. inode_pin does not mark the inode.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,7 +27,8 @@ enum dirty_kind {
 };
 
 struct dirty_set {
-    /* True if the state is saved after each step. Otherwise the list `gone` stays empty. */
+    /* True if the mount's state is saved after each call of mount_step. Otherwise the list `gone`
+     * stays empty. */
     bool is_saved;
     struct list marked[DIRTY_KIND_COUNT]; /* the dirty objects of each kind (struct dirty_mark) */
     struct list gone; /* removed objects and names (struct dirty_gone), oldest first */
@@ -35,7 +36,7 @@ struct dirty_set {
 
 /* The dirty flag of a tracked object, which is embedded in that object. */
 struct dirty_mark {
-    struct list link;    /* in *marked while the object is dirty */
+    struct list link;    /* links the object into the list *marked while the object is dirty */
     struct list *marked; /* NULL if the object is not tracked */
 };
 

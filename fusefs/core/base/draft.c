@@ -86,8 +86,8 @@ void draft_on_sent(struct draft *draft)
     draft->is_dirty = false;
 }
 
-/* The draft's bytes may have been discarded while the request was in flight (see orphan.h), so the
- * draft does not always become dirty again. */
+/* Marks the draft (write buffer) as dirty again after a failed request, if there is still something
+ * to store. Its bytes may have been discarded while the request was in flight; see orphan.h. */
 void draft_on_refused(struct draft *draft)
 {
     draft->is_dirty = draft_is_whole(draft) || draft->len > 0;

@@ -39,7 +39,8 @@ struct draft {
     char *data; /* owned; NULL while cap is 0 */
     size_t len;
     size_t cap;
-    struct dirty_range unsaved; /* the bytes that are not yet saved for a takeover */
+    /* The range of bytes not yet saved for a daemon that takes over the mount. */
+    struct dirty_range unsaved;
     enum draft_base base;
     bool is_dirty;    /* the draft has changes that have not been sent to the server */
     int error;        /* errno of a failed write, which prevents storing the draft; otherwise 0 */
@@ -56,13 +57,13 @@ bool draft_reserve(struct draft *draft, size_t cap);
 /* Discards the draft's bytes, marks the draft as clean, and sets its base. */
 void draft_reset(struct draft *draft, enum draft_base base);
 
-/* Makes the draft hold the whole file, by inserting the given bytes before the draft's own
- * bytes. */
+/* Makes the draft (write buffer) hold the whole file, by inserting the given bytes before the bytes
+ * that it already holds. */
 void draft_make_whole(struct draft *draft, enum draft_base base, const char *bytes, size_t len);
 
-/* If the draft holds the whole file, and consists of the stored bytes followed by more bytes,
- * reduces it to an append of the additional bytes. Any other draft, or a draft with an error, is
- * left unchanged. */
+/* Converts a draft (write buffer) that holds the whole file into an append, if the draft consists
+ * of the `stored` bytes followed by more bytes. Only the additional bytes are kept. Any other
+ * draft, and a draft with an error, is left unchanged. */
 void draft_make_appends(struct draft *draft, const char *stored, size_t len);
 
 /* Writes the bytes into the draft at the offset. A gap before the offset is filled with zeros. */
@@ -79,19 +80,22 @@ void draft_on_refused(struct draft *draft);
 /* Records that the draft's first len bytes may have been appended to the znode at offset `at`. */
 void draft_on_unknown(struct draft *draft, size_t at, size_t len);
 
-/* Checks whether the znode's value contains the append whose outcome is unknown, and if so removes
- * those bytes from the draft. Otherwise the outcome remains unknown, because the value may be older
- * than the append. */
+/* Tries to resolve an earlier append whose outcome is unknown. If the znode's value, `stored`,
+ * contains the appended bytes, they are removed from the draft (write buffer). If it does not, the
+ * outcome remains unknown, because `stored` may be older than the append. */
 void draft_resolve(struct draft *draft, const struct value *stored);
 
-/* Removes the first len bytes from a draft of appended bytes, after they have been stored. */
+/* Removes the first len bytes from the draft (write buffer), after they have been appended to the
+ * znode. The draft's base must be DRAFT_APPENDS. */
 void draft_consume(struct draft *draft, size_t len);
 
-/* Returns a new value that holds the draft's first len bytes, or NULL if memory runs out. If the
- * draft is an append, the value begins with the bytes of `stored`, which may be NULL. */
+/* Returns a new znode value that holds the first len bytes of the draft (write buffer), or NULL if
+ * memory runs out. If the draft holds appended bytes, the bytes of `stored` are placed before them.
+ * `stored` may be NULL. */
 struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
 
-/* Returns the draft's length up to and including its last newline, or 0 if a write has failed. */
+/* Returns the length of the draft (write buffer) up to and including its last newline. Returns 0 if
+ * it has no newline, or if a write to it has failed. */
 size_t draft_lines_len(const struct draft *draft);
 
 /* Records a failure that prevents storing the draft. An errno of 0 clears the failure. */

@@ -42,16 +42,17 @@ static int settle_set(const struct in_doubt_write *c, const struct Stat *now, co
     if (is_untouched && (c->version < 0 || c->version == now->version)) {
         return IN_DOUBT_RESEND;
     }
-    /* The write was meant to shorten the value, but the znode still begins with the old, longer
-     * value, to which other clients may have appended. has_ours would mistake that for success. */
+    /* The write was meant to shorten the value. If the znode still begins with the old, longer
+     * value, the write has failed, and other clients may have appended to that value. This case is
+     * tested first, because has_ours would mistake it for success. */
     if (c->longer && len >= c->longer_len && memcmp(bytes, c->longer, (size_t)c->longer_len) == 0) {
         return ZBADVERSION;
     }
     if (!is_untouched && has_ours(c, bytes, len)) {
         return ZOK;
     }
-    /* A conditional write cannot have been applied if the data is unchanged, or if the only change
-     * since the expected version has stored different data. */
+    /* A write with an expected version has certainly failed in two cases: the znode's data is
+     * unchanged, or the znode has had exactly one change, which stored different data. */
     bool can_only_fail =
         c->version >= 0 && (is_untouched || (int64_t)now->version == (int64_t)c->version + 1);
     return can_only_fail ? ZBADVERSION : ZSYSTEMERROR;
@@ -106,9 +107,10 @@ bool in_doubt_reads_again(int rc)
     return rc == ZCONNECTIONLOSS || rc == ZBADVERSION;
 }
 
-/* Returns true if the znode must be read back after this result: either the reply was lost, or the
- * server refused the write for a reason that this mount's own earlier attempt may have caused. A
- * refused create with reads_rival is always read back. */
+/* Returns true if the znode must be read to find out what happened to the write. That is necessary
+ * if the reply was lost. It is also necessary if the server refused the write, and an earlier
+ * attempt by this mount may have caused the refusal. With c->reads_rival, a create that finds its
+ * name taken is always followed by a read. */
 static bool needs_read_back(const struct in_doubt_write *c, int rc)
 {
     int refusal = c->kind == IN_DOUBT_SET      ? ZBADVERSION
@@ -146,8 +148,8 @@ int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, con
     if (was_reading_back && (c->was_in_doubt || rc == ZOK || rc == ZNONODE)) {
         return in_doubt_resolve(c, rc, stat, bytes, len);
     }
-    /* A read-back can prove that a znode is unchanged, but not that a missing znode never existed.
-     * So a create whose reply was lost must not report a definite refusal. */
+    /* If the reply to a create was lost, do not report a definite refusal. Reading the znode can
+     * prove that it is unchanged, but cannot prove that a missing znode never existed. */
     bool is_create = c->kind != IN_DOUBT_SET && c->kind != IN_DOUBT_DELETE;
     return is_create ? in_doubt_failure(c, rc) : rc;
 }

@@ -22,7 +22,8 @@ struct Stat;
 enum in_doubt_kind {
     /* A create that reports ZNODEEXISTS if the znode exists, no matter which client created it. */
     IN_DOUBT_ENSURE,
-    /* A create that must know whether this mount created the znode, as O_EXCL and mkdir must. */
+    /* A create whose caller must know whether this mount created the znode, as for O_EXCL and
+     * mkdir. */
     IN_DOUBT_CLAIM,
     IN_DOUBT_CREATE, /* a create whose znode can be recognized by its data */
     IN_DOUBT_SET,    /* a setData */
@@ -42,14 +43,16 @@ struct in_doubt_write {
     /* For a set that shortens the value: the longer value that is being replaced. Not owned. */
     const void *longer;
     int longer_len;
-    /* For a create: an earlier create by this mount may already have taken the name. */
+    /* For a create: true if an earlier create by this mount may already have made a znode with this
+     * name. */
     bool has_forerunner;
-    /* For a create: if the name is taken, the existing znode is read, whichever client created
-     * it. */
+    /* For a create: true if a znode that already has this name must be read, no matter which client
+     * created it. */
     bool reads_rival;
     int resent;        /* number of times that the write was resent */
     bool was_in_doubt; /* at least one attempt got no reply */
-    /* Private to in_doubt_step: the next reply belongs to the read-back, and not to the write. */
+    /* True if the next reply belongs to the read that checks the write's outcome, and not to the
+     * write itself. Only in_doubt_step uses this flag. */
     bool is_reading_back;
 };
 
@@ -89,9 +92,9 @@ int in_doubt_step(struct in_doubt_write *c, int rc, const struct Stat *stat, con
  * applied. */
 bool in_doubt_is_unknown(int rc);
 
-/* Returns the result to report for a write that cannot continue because of rc. If an earlier
+/* Returns the result to report for a write that has stopped with the result rc. If an earlier
  * attempt got no reply, a refusal is replaced by ZCONNECTIONLOSS, because a refusal would wrongly
- * promise that nothing was changed. ZNONODE is kept, since it only says that the znode is
+ * promise that nothing was changed. ZNONODE is not replaced, since it only says that the znode is
  * missing. */
 int in_doubt_failure(const struct in_doubt_write *c, int rc);
 

@@ -20,7 +20,8 @@ enum mount_mutant {
     MUTANT_FAILED,  /* a write whose reply was lost is reported as refused */
     MUTANT_GONE,    /* a deleted file can be opened after its last user has closed it */
     MUTANT_GRANTED, /* a znode's permissions are not reread when its ACL changes */
-    /* A program that saw a file's old state during a local save gets no ATTRIB event afterwards. */
+    /* A program that saw a file's old state while this mount was saving the file gets no ATTRIB
+     * inotify event afterwards. */
     MUTANT_LATE,
     MUTANT_LOCKED,  /* the kernel is notified of a change while the core's mutex is held */
     MUTANT_LOOK,    /* changes that no watch reports are never detected */
@@ -31,7 +32,7 @@ enum mount_mutant {
     MUTANT_OWN,     /* a write by this mount raises a second inotify event */
     MUTANT_PASS,    /* a reader sees a new version in the middle of reading a file */
     MUTANT_PID,     /* all callers with pid 0 are treated as the same process */
-    MUTANT_QUIET,   /* a change under user.zk.quiet is skipped although the file was opened */
+    MUTANT_QUIET,   /* a change in a user.zk.quiet directory is ignored even for an opened file */
     MUTANT_RENEW,   /* a directory's child watch is not renewed under a recursive watch */
     MUTANT_SESSION, /* the cache is not reread after the session is lost */
     MUTANT_SIGNAL,  /* any signal interrupts a close or another change in progress */
@@ -40,7 +41,7 @@ enum mount_mutant {
     MUTANT_TURN,    /* a lock is granted to a waiter that is not first in the queue */
     MUTANT_TWICE,   /* a new file is reported as changed as well as created */
     MUTANT_UNWATCH, /* unneeded watches are not removed from the server */
-    MUTANT_UPDATE,  /* a list of .zk/update is sent again although its outcome is unknown */
+    MUTANT_UPDATE,  /* a transaction from .zk/update is resent although its outcome is unknown */
     MUTANT_VERSION, /* a write ignores the expected version, and overwrites any value */
     MUTANT_WATCH,   /* a file is not reread when its watch fires */
     MUTANT_COUNT,

@@ -12,7 +12,7 @@
 #include "common/try_alloc.h"
 #include "fusefs/core/base/name.h"
 
-/* A range of the text. Taking a word or a line from it advances `at`. */
+/* A range of the text that is being parsed. `at` advances as words and lines are consumed. */
 struct span {
     const char *at;
     const char *end;
@@ -22,11 +22,11 @@ struct parser {
     struct span rest; /* the text after the current line */
     struct span line; /* the unread part of the current line, without its newline */
     int line_number;
-    struct update_fault fault; /* the first one; later faults are ignored */
+    struct update_fault fault; /* the first error that was found; later errors are ignored */
     struct update_list *list;
-    size_t capacity;         /* of list->items */
-    struct update_item next; /* collects the `owner` line, and then the fields of the item */
-    struct buf acl;          /* the entries of the next item's `acl` lines */
+    size_t capacity;         /* the allocated number of elements in list->items */
+    struct update_item next; /* the item that is being parsed, including its `owner` line */
+    struct buf acl; /* the ACL entries from the `acl` lines of the item that is being parsed */
 };
 
 static size_t span_len(struct span s)
@@ -71,7 +71,7 @@ static bool take_line(struct parser *p)
     return true;
 }
 
-/* Takes the line up to the next space, and skips that space. */
+/* Consumes and returns the next word of the current line, and skips the space after the word. */
 static struct span take_word(struct parser *p)
 {
     const char *space = memchr(p->line.at, ' ', span_len(p->line));
@@ -80,7 +80,8 @@ static struct span take_word(struct parser *p)
     return word;
 }
 
-/* Returns the value of the digits, or -1 if there are none, one is invalid, or it exceeds max. */
+/* Parses the text as a number in the given base. Returns -1 if the text is empty, if it contains an
+ * invalid digit, or if the number exceeds max. */
 static int64_t parse_number(struct span s, int base, int64_t max)
 {
     static const char digits[] = "0123456789abcdef";
@@ -95,7 +96,8 @@ static int64_t parse_number(struct span s, int base, int64_t max)
     return value;
 }
 
-/* Returns the number in the word. Records the reason as the fault, and returns 0, if it is none. */
+/* Parses the word as a number and returns the number. If the word is not a valid number, records a
+ * parse error with the text `reason`, and returns 0. */
 static int64_t number_of(struct parser *p, struct span word, int base, int64_t max,
                          const char *reason)
 {
@@ -118,7 +120,8 @@ static int64_t take_mzxid(struct parser *p)
     return number_of(p, word, 16, INT64_MAX, "expected `any`, or an mzxid such as 0x2a");
 }
 
-/* Returns why the path cannot name an entry below D, or NULL if it can. */
+/* Checks that the path is a valid relative path below the directory that is being updated. Returns
+ * NULL if it is valid, and otherwise an error message. */
 static const char *find_path_fault(char *path)
 {
     const char *reason = NULL;
@@ -140,7 +143,7 @@ static const char *find_path_fault(char *path)
     return reason;
 }
 
-/* Takes the rest of the line as the next item's path. */
+/* Parses the rest of the current line as a path, and stores it in p->next.path. */
 static void take_path(struct parser *p)
 {
     bool is_dir_itself = p->next.verb == UPDATE_CHECK && span_is(p->line, ".");
@@ -158,8 +161,8 @@ static void take_path(struct parser *p)
     }
 }
 
-/* Takes a file's contents and the newline after them. Their lines count, so that the line numbers
- * in the log match those of an editor. */
+/* Consumes a file's contents and the newline after them. Newlines within the contents advance the
+ * line number too, so that the line numbers in the log match those that an editor shows. */
 static void take_contents(struct parser *p)
 {
     size_t len = p->next.len;
@@ -206,7 +209,7 @@ static void refuse_attributes(struct parser *p)
     }
 }
 
-/* Moves the next item into the list. */
+/* Moves the item that has just been parsed, p->next, to the end of p->list. */
 static void add_item(struct parser *p)
 {
     struct update_list *list = p->list;
@@ -256,7 +259,9 @@ static void parse_item(struct parser *p, enum update_verb verb)
     }
 }
 
-/* The count exposes a wrong length, by which contents become lines, or lines become contents. */
+/* Parses the final line, `end COUNT`, and checks COUNT against the number of parsed items. This
+ * detects a wrong length of a file's contents, which would make the parser read contents as items,
+ * or items as contents. */
 static void parse_end(struct parser *p)
 {
     refuse_attributes(p);
@@ -278,7 +283,8 @@ static void parse_header(struct parser *p)
     }
 }
 
-/* Returns false after the list's last line. */
+/* Parses one line of the input. Returns false if it was the final `end` line, and true
+ * otherwise. */
 static bool parse_line(struct parser *p)
 {
     static const char *const verbs[] = { [UPDATE_CHECK] = "check",

@@ -20,15 +20,16 @@ struct core;
 struct inode;
 struct request;
 
-/* Returns true if the file has never been written and is not open, the ACL would deny this mount
- * write access, and there is room for another in-memory file. */
+/* Returns true if acl_first_set may be tried. The file must be empty, never written and not open.
+ * The new ACL must deny this mount write access. Also, the limit on in-memory files must allow one
+ * more file. */
 bool acl_first_may_apply(const struct core *core, const struct inode *inode,
                          const struct ACL_vector *acl);
 
-/* Deletes the file's znode, and keeps the file in memory with this ACL. This happens only if the
- * option replacers names the calling process, `maker`, and that process may have created the file.
- * started_ms is the result of PROC_QUERY_REPLACER. Returns false if nothing was done. The caller
- * frees the ACL in either case. */
+/* Deletes the file's znode, and keeps the file in memory with this ACL. Returns false, and does
+ * nothing, unless the calling process, `maker`, is listed in the option `replacers=` and may have
+ * created the file. started_ms is the result of PROC_QUERY_REPLACER. The caller frees the ACL in
+ * either case. */
 bool acl_first_set(struct request *r, struct inode *inode, struct ACL_vector *acl, pid_t maker,
                    int64_t started_ms);
 

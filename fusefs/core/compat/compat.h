@@ -8,9 +8,9 @@
 
 extern const struct compat_hooks compat_hook_table;
 
-/* Implements the callback cache.keeps_pages: returns true if the cached pages of an open file must
- * not change. It calls handle_keeps_pages, and treats files that match names_needs_new_inode as if
- * the option replace selected them. */
+/* Returns true if the kernel's cached pages of an open file must not change. This is the callback
+ * cache.keeps_pages. It calls handle_keeps_pages, and treats a file that matches
+ * names_needs_new_inode as if the mount option `replace=` had selected that file. */
 bool compat_keeps_pages(const struct inode *inode, bool is_selected);
 
 #endif

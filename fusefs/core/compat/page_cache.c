@@ -19,13 +19,14 @@
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
 
-/* A file is expected to change again if, within this time, it changed twice or was opened for
- * writing. */
+/* A file is expected to change again if it has changed twice, or was open for writing, within the
+ * last CALM_MS milliseconds. */
 enum { CALM_MS = 300 };
 /* The longest expected pause between two READ requests that belong to the same read(2). */
 enum { PAGED_MS = 10 };
-/* This time is too short for a program to open a file, read it, learn of a remote change and read
- * it again. */
+/* A handle that is younger than this many microseconds is assumed to have read nothing yet. In so
+ * short a time, a program cannot open a file, read it, learn of a remote change and read it
+ * again. */
 enum { JUST_OPENED_US = 250 };
 enum { NS_PER_MS = 1000000 };
 
@@ -162,8 +163,9 @@ void page_cache_note_write(struct inode *inode)
     }
 }
 
-/* Once the kernel reads new pages, page_cache_may_revert is false for every reader of the inode.
- * That changes which version save_file records, so the affected handles are marked as dirty. */
+/* Records that the kernel is reading new pages of the file. From now on, page_cache_may_revert is
+ * false for every handle of the inode. This affects which version of the file save_file records for
+ * a handle, so the affected handles are marked as dirty. */
 void page_cache_note_new_pages(struct inode *inode)
 {
     list_for_each (l, &open_files_of(inode)->handles) {
@@ -202,8 +204,9 @@ void page_cache_advance_readers(struct inode *inode)
     }
 }
 
-/* The pages of older versions are assumed to be gone if they were invalidated, or if the kernel has
- * to request the file's first page. */
+/* Records which version of the file the kernel's cached pages now belong to. Pages of older
+ * versions are assumed to be gone if they were invalidated, or if the kernel has to request the
+ * file's first page. */
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;
@@ -250,8 +253,9 @@ bool page_cache_needs_offset(const struct inode *inode, const struct handle *h)
     return handle_find(inode, handle_is_old) || (h && h->cached && h->cached->left);
 }
 
-/* Returns the handle to which this thread's fstat probably refers: the newest handle that the
- * thread has opened, or else a handle on an older version of the file, or NULL. */
+/* Returns the handle that this thread's fstat probably refers to. That is the newest handle that
+ * the thread has opened. If the thread has opened none, returns a handle that reads an older
+ * version of the file, or NULL if there is no such handle. */
 static struct handle *find_for_fstat(const struct inode *inode, pid_t thread)
 {
     struct handle *own = NULL;
@@ -279,8 +283,9 @@ static bool keeps_version(const struct handle *h, off_t offset, int64_t now_ms)
     return handle_is_stranded(h) || pass_keeps_size(&pass, (size_t)offset, h->value->len, now_ms);
 }
 
-/* Remembers the version that h is about to leave, so that page_cache_revert can return to it. This
- * is unnecessary if the kernel already has pages of the current version. */
+/* Remembers the version of the file that h is reading, just before h switches to the current
+ * version, so that page_cache_revert can undo the switch. Nothing is remembered if the kernel
+ * already has pages of the current version. */
 static void leave(struct handle *h)
 {
     if (page_cache_may_revert(h)) {
@@ -292,9 +297,9 @@ static void leave(struct handle *h)
     h->cached->left_reads = h->inode->pages->reads;
 }
 
-/* Decides which version a reader of an older version gets when it next reads at this offset.
- * Returns true if the reader keeps its version. Otherwise switches it to the current version, and
- * returns false. */
+/* Decides which version of the file the handle h, which holds an older version, reads next at this
+ * offset. Returns true if h keeps the older version. Otherwise switches h to the current version,
+ * and returns false. */
 static bool continues_at(struct handle *h, off_t offset)
 {
     bool goes_on = offset > 0 && !h->reader.pass.is_over;
@@ -344,10 +349,14 @@ static const struct handle *choose(struct inode *inode, struct handle *h,
     return is_kept ? subject : NULL;
 }
 
-/* Returns the nanoseconds of the mtime, altered if necessary so that the kernel invalidates
- * outdated pages (FUSE_AUTO_INVAL_DATA). The true mtime is not enough, because two versions can
- * have the same time and size. The kernel may discard a reply, so the altered value is repeated
- * until the kernel has read new pages and no reader of an older version is left. */
+/*
+ * Returns the nanoseconds to report in the file's mtime. The value is altered if the kernel may
+ * hold outdated pages, because a changed mtime makes the kernel drop them (FUSE_AUTO_INVAL_DATA).
+ * The true mtime is not enough, since two versions of a file can have the same time and size.
+ *
+ * The kernel may discard a reply. So the altered value is repeated until the kernel has read new
+ * pages and no handle reads an older version.
+ */
 static long invalidating_nsec(struct inode *inode, int64_t wanted, long nsec)
 {
     bool is_in_doubt = may_have_other_pages(inode, wanted);

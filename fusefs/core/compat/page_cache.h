@@ -29,8 +29,8 @@ struct proc_query;
 struct stat;
 struct value;
 
-/* A value of inode_page_cache.mzxid: the kernel's pages may belong to several versions of the
- * file. */
+/* A special value of inode_page_cache.mzxid, which means that the kernel's cached pages may belong
+ * to several versions of the file. */
 enum { PAGES_UNSURE = -1 };
 
 /* Tracks what the kernel has cached of a file. It is allocated at the first open for reading. */
@@ -49,13 +49,14 @@ struct handle_page_cache {
     unsigned page_reads; /* the value of inode_page_cache.reads at the open */
     bool had_no_pages;   /* at the open, the kernel had no pages of this version */
     int64_t paged_ms;    /* monotonic time of the open, or of the last READ */
-    /* The version that the reader used before its current version, kept until the kernel has read
-     * new pages. Holds a reference. */
+    /* The version of the file that this handle read before it switched to its current version. The
+     * handle keeps a reference to the old version until the kernel has read new pages. */
     struct value *left;
     /* The value of inode_page_cache.reads when the reader switched away from the version in
      * `left`. */
     unsigned left_reads;
-    /* How often poll has reported the last change since the last READ; see notify/poll.h. */
+    /* The number of times that poll(2) has reported the file's latest change since the last READ
+     * request; see notify/poll.h. */
     unsigned poll_reports;
 };
 
@@ -73,18 +74,18 @@ bool page_cache_is_in_pass(const struct handle *h);
  * partway through an older version of the file. */
 bool page_cache_keeps_size(const struct inode *inode);
 
-/* Returns true if page_cache_revert can still return h to its previous version, because the kernel
- * has read no pages of the file since h switched versions. */
+/* Returns true if page_cache_revert can still switch h back to its previous version of the file.
+ * That is possible until the kernel reads new pages of the file. */
 bool page_cache_may_revert(const struct handle *h);
 
-/* Returns true if no reader that uses the page cache is on an older version or could get outdated
- * pages. Only then may the kernel cache the file's attributes. */
+/* Returns true if every handle that uses the page cache reads the current version of the file, and
+ * cannot get outdated pages. Only then may the kernel cache the file's attributes. */
 bool page_cache_is_current(const struct inode *inode);
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
-/* Lets a new reader use the page cache if the option and the file allow it, and sets direct_io and
- * keep_cache for the reply to the open. */
+/* Lets a newly opened reader use the page cache, if -o page_cache is set and the file's state
+ * allows it. Sets fi->direct_io and fi->keep_cache for the reply to the open. */
 void page_cache_open(struct handle *h, struct fuse_file_info *fi);
 
 /* Restores h as a handle that reads through the page cache, after a new daemon has taken over. */
@@ -100,8 +101,9 @@ void page_cache_forget(struct inode *inode);
 /* Records a local write, which may change the file size that the kernel has cached. */
 void page_cache_note_write(struct inode *inode);
 
-/* Records that the kernel is reading new pages of the file, for example of an in-memory file. After
- * that, page_cache_revert no longer returns any reader to its previous version. */
+/* Records that the kernel is reading new pages of the file, which may be an in-memory file.
+ * Afterwards, page_cache_revert can no longer switch any handle back to its previous version of the
+ * file. */
 void page_cache_note_new_pages(struct inode *inode);
 
 /*
@@ -114,16 +116,17 @@ void page_cache_note_new_pages(struct inode *inode);
  */
 int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct handle **out);
 
-/* Returns a reader to its previous version of the file, if the kernel has discarded the reply that
- * switched the reader to a newer version. Returns true in that case, which means that the file size
- * in the kernel is wrong. */
+/* Switches h back to its previous version of the file, if the kernel has discarded the GETATTR
+ * reply that announced the newer version. Returns true if h was switched back. The file size that
+ * the kernel has cached is then wrong. */
 bool page_cache_revert(struct handle *h, off_t offset);
 
 /* Records that the kernel is reading pages of the version of the file that h holds. */
 void page_cache_note_read(struct handle *h, off_t offset);
 
-/* Switches page cache readers from an older version to the current version, if they poll the file
- * or if the file has only grown. */
+/* Switches handles that use the page cache from an older version of the file to the current
+ * version. A handle is switched only if its program polls the file, or if the new version merely
+ * appends to the old version. */
 void page_cache_advance_readers(struct inode *inode);
 
 /* Invalidates the inode's attributes if a reader still needs the old file size, so that the kernel

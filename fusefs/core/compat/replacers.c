@@ -50,8 +50,9 @@ bool replacers_is_replacing(const struct request *r, const struct inode *inode, 
            !may_have_read(inode, r->thread, started_ms);
 }
 
-/* The multi changes nothing, because it always fails: its last operation checks the znode that it
- * has just deleted. */
+/* Sends a multi that tests whether the znode could be set and deleted. The multi always fails, and
+ * so changes nothing, because its last operation checks the znode that the multi has just
+ * deleted. */
 void replacers_dry_run(struct request *r, const char *path, int32_t version, zkc_done_fn done,
                        void *arg)
 {

@@ -21,8 +21,9 @@ struct request;
 /* Records that the thread has opened the file for reading. */
 void replacers_note_reader(struct inode *inode, pid_t thread, int64_t now_ms);
 
-/* Returns true if an unlink of the inode could be deferred. That requires a connection, and a file
- * that is either ephemeral or not open for writing. inode may be NULL. */
+/* Returns true if the deletion of the inode's znode could be deferred after an unlink. The mount
+ * must be connected, and the file must be either ephemeral or not open for writing. inode may be
+ * NULL. */
 bool replacers_may_apply(const struct core *core, const struct inode *inode);
 
 /* Returns true if this unlink should be deferred, because the caller is probably replacing the

@@ -27,22 +27,23 @@ struct inode;
 struct memfile;
 struct op;
 
-/* Returns true if the name matches the option scratch, so that renaming a file to this name makes
- * it a scratch (temporary) file. */
+/* Returns true if the name matches the mount option `scratch=`. A file that is renamed to such a
+ * name becomes a scratch (temporary) file. */
 bool scratch_is_name(const struct core *core, const char *name);
 
-/* Returns true if the name matches the option scratch and also has the form of a lock file,
- * NAME.lock. */
+/* Returns true if the name matches the mount option `scratch=` and also has the form of a lock
+ * file, NAME.lock. */
 bool scratch_is_lock(const struct core *core, const char *name);
 
 /*
- * Returns true if a process that renames the file to this name in dir seems to be making a backup
- * before it saves the file. The new name must be in the same directory, contain the old name, match
- * the option scratch without the mkstemp patterns, and not be the name of a lock file.
+ * Returns true if renaming the file to `name` in dir looks like the backup that a program makes
+ * before it saves the file. The new name must be in the same directory, and must contain the old
+ * name. It must also match the mount option `scratch=` (not counting the mkstemp patterns), and
+ * must not be the name of a lock file.
  *
- * A rename to a name such as *.tmp could also be a worker claiming a job. It counts as a backup
- * only during an in-place edit, or if the process has put the new contents into a scratch file in
- * the same directory. process may be 0 if it is unknown.
+ * A rename to a name such as *.tmp could also come from a worker that claims a job. Such a rename
+ * counts as a backup only in two cases: during an in-place edit, or if the process has put the new
+ * contents into a temporary file in the same directory. `process` is 0 if it is unknown.
  */
 bool scratch_is_backup(const struct core *core, const struct inode *file, const struct inode *dir,
                        const char *name, pid_t process, bool is_in_place_edit);
@@ -57,11 +58,12 @@ bool scratch_is_session(const struct inode *inode);
 /* Returns true if the inode is the file that vim creates to test a directory. */
 bool scratch_is_vim_probe(const struct inode *inode);
 
-/* Returns the number of milliseconds until the scratch file must be stored or checked again. */
+/* Returns the number of milliseconds until this temporary in-memory file must be stored in
+ * ZooKeeper, or be checked again. */
 int64_t scratch_due_in_ms(struct memfile *s, int64_t now_ms);
 
-/* Queries /proc to find out whether the creators of scratch files are still running. This is done
- * only for files whose time of storing depends on their creator's exit. */
+/* Queries /proc to find out whether the processes that created temporary files are still running. A
+ * process is checked only if its exit affects when one of its files is stored in ZooKeeper. */
 void scratch_query_creators(struct core *core);
 void scratch_note_exit(struct core *core, pid_t process);
 

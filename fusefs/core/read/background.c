@@ -13,8 +13,8 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/refresh_plan.h"
 
-/* The maximum number of inodes and jobs that one step takes from the queues, including those that
- * no longer need a request. */
+/* The maximum number of inodes and jobs that one call of background_run takes from the queues.
+ * Entries that turn out to need no request count too. */
 enum { TURNS_MAX = 4096 };
 
 /* An inode that is queued until the limit on background requests allows it to be read. */
@@ -153,7 +153,8 @@ void background_scan_one(struct core *core, struct inode *inode)
     }
     if (inode->kind == INODE_FILE && cache_is_watched(inode)) {
         /* The file has already been reread in this session. Invalidate its attributes anyway,
-         * because an invalidation by the previous daemon may have been lost in a takeover. */
+         * because the previous daemon's invalidation may have been lost when this daemon took over
+         * the mount. */
         core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     } else if (inode_is_needed(inode)) {
         bool is_urgent = background_is_urgent(inode);
@@ -202,8 +203,9 @@ static void on_barrier(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Sends a barrier read if callbacks are waiting and all urgent reads have been sent. Replies arrive
- * in order, so the barrier's reply proves that all earlier reads have been handled. */
+/* Sends an extra read that acts as a barrier, if callers of background_after_urgent are waiting and
+ * all urgent reads have been sent. Replies arrive in order, so the reply to this read proves that
+ * all earlier reads have been handled. */
 static void send_barrier(struct core *core)
 {
     struct background *b = core->background;

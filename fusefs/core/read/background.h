@@ -4,9 +4,9 @@
 
 /*
  * Limits the number of background requests, which are the requests that no program waits for. New
- * background work starts only while fewer than `window` such requests are in flight. A program's
- * requests are never held back, so at the server they queue behind at most one window of background
- * requests.
+ * background work starts only while fewer than `window` such requests are in flight. Until then it
+ * is queued by priority, and starts as replies arrive. A program's requests are never held back, so
+ * at the server they wait behind at most `window` background requests.
  *
  *      watch event, new name --> room? --yes--> read
  *                                  | no           ^
@@ -14,12 +14,11 @@
  *
  * An inode is queued at most once, and the reads that it needs are chosen when it leaves the queue.
  * So further events, or another new session, add no work. A queued inode lacks a watch, so its
- * attributes are invalidated in the kernel, and an operation that needs the inode reads it on
- * demand.
+ * attributes are invalidated in the kernel. An operation that needs the inode reads it on demand.
  *
- * The kernel uses a negative entry, the type of a path component, and mapped pages without
- * consulting the daemon. Inodes for which that matters are "urgent", and a lock is not granted
- * until they have been read (background_after_urgent).
+ * The kernel uses some cached information without consulting the daemon: negative entries, the
+ * types of path components, and mapped pages. An inode for which this information may be outdated
+ * is "urgent". No lock is granted until all urgent inodes have been read (background_after_urgent).
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,7 +32,7 @@ struct inode;
 
 /* The priorities of background work, from highest to lowest. */
 enum background_priority {
-    BACKGROUND_URGENT,  /* inodes whose outdated state the kernel could use unchecked */
+    BACKGROUND_URGENT,  /* inodes whose outdated state the kernel could use without asking */
     BACKGROUND_CHANGED, /* inodes whose watch has fired, and newly listed znodes */
     BACKGROUND_WATCHES, /* jobs that restore the watches of directories */
     BACKGROUND_STALE,   /* inodes that were read in an earlier session */
@@ -49,7 +48,7 @@ struct background {
     size_t job_count;
     /* The remaining fields belong to background_after_urgent. It sends a barrier, which is a read
      * whose reply proves that all earlier reads have completed. */
-    bool has_sent_urgent; /* an urgent read was sent late, after the last barrier read */
+    bool has_sent_urgent; /* an urgent read has left the queue since the last barrier read */
     bool has_barrier;     /* a barrier read is in flight, behind the urgent reads */
     struct list waiters;  /* callbacks that wait for the next barrier read */
     struct list covered;  /* callbacks that wait for the barrier read that is in flight */
@@ -66,8 +65,9 @@ void background_defer(struct core *core, struct inode *inode, enum background_pr
 /* Removes the inode from the queue of background reads, if it is queued. */
 void background_cancel(struct core *core, struct inode *inode);
 
-/* Calls fn, possibly at once, when `requests` more background requests fit within the limit or none
- * is in flight. At shutdown, fn is called with is_due set to false. */
+/* Calls fn as soon as the limit on background requests allows `requests` more of them, or no
+ * background request is in flight. fn may be called before this function returns. At shutdown, fn
+ * is called with is_due set to false. */
 void background_submit(struct core *core, enum background_priority priority, unsigned requests,
                        zkc_after_fn fn, void *arg);
 
@@ -75,30 +75,33 @@ void background_submit(struct core *core, enum background_priority priority, uns
  * daemon. */
 bool background_is_urgent(const struct inode *inode);
 
-/* Calls done, possibly at once, when all inodes that are now queued as BACKGROUND_URGENT have been
- * read, and the scan after a new session has finished. */
+/* Calls done once all inodes that are now queued as BACKGROUND_URGENT have been read, and any scan
+ * of the cache after a new session has finished. done may be called before this function
+ * returns. */
 void background_after_urgent(struct core *core, done_fn done, void *arg);
 
-/* Returns the number of queued inodes and jobs, plus 1 during a scan, for the gauge of pending
- * requests. */
+/* Returns the number of queued inodes and jobs, plus 1 while the cache is being scanned after a new
+ * session. The result is used in the statistics of pending requests. */
 size_t background_count(const struct core *core);
 
 /* ---- for mount_step -------------------------------------------------------------------------- */
 
-/* Starts or restarts the scan that follows a new session. The scan queues a read of each needed
- * inode that has lost its watches. */
+/* Starts or restarts the scan of the cached inodes that follows a new session. The scan queues a
+ * read of each inode that is still needed and has lost its watches. */
 void background_scan_begin(struct core *core);
-/* Processes one inode at once, as the scan after a new session would when it reaches the inode. */
+/* Handles one inode at once, without waiting for the scan of the cache that follows a new session
+ * to reach it. */
 void background_scan_one(struct core *core, struct inode *inode);
-/* Continues the scan after a new session, for at most `window` inodes. */
+/* Continues the scan of the cache that follows a new session. One call visits at most
+ * background.window inodes. */
 void background_scan_some(struct core *core);
 
 /* Starts as much queued work as the limit on background requests allows. Call this at the end of
- * each step. */
+ * each mount_step. */
 void background_run(struct core *core);
 
-/* Calls all callbacks that wait in background_after_urgent with ZKC_OFFLINE. This is for outages,
- * in which no server will reply soon. */
+/* Ends all waits in background_after_urgent, by calling their callbacks with ZKC_OFFLINE. Use this
+ * during an outage, when no server will reply soon. */
 void background_release_waiters(struct core *core);
 
 /* Releases the callers of background_after_urgent, and cancels all queued jobs by calling them with

@@ -4,11 +4,12 @@
 
 /*
  * Keeps a child watch on every directory whose listing is cached, even if the directory also has a
- * recursive watch. A recursive watch is no substitute, because servers filter its events by the ACL
- * of each child, whereas they filter the events of a child watch by the ACL of the directory.
+ * recursive watch. A recursive watch alone is not enough, because the server omits its events for
+ * children whose ACL denies access. The events of a child watch depend only on the directory's ACL.
  *
  * The child watch reports that the listing has changed. The events of the recursive watch name the
- * created and deleted children, which only saves transferring the whole listing (listing_delta.h):
+ * created and deleted children. If the directory's cversion confirms that these events are
+ * complete, the mount applies them, and need not transfer the whole listing (listing_delta.h):
  *
  *      child event --> set the watch again, --> cversion matches the events: apply them
  *                      and read the Stat    +-> cversion does not match: getChildren
@@ -25,10 +26,14 @@ void child_watch_renew(struct core *core, struct inode *dir);
  * recursive watch. */
 void child_watch_ensure(struct core *core, struct inode *inode);
 
-/* Records that the inode's child watch has fired. Returns true if the caller must refresh the
- * listing now. If the recursive watch has reported only changes to lock entries, returns false and
- * renews the child watch after a delay, so that a contended lock does not cause requests from every
- * mount. */
+/*
+ * Records that the inode's child watch has fired. Returns true if the caller must refresh the
+ * listing now.
+ *
+ * Returns false if the directory's recursive watch has reported only changes to lock znodes. The
+ * child watch is then renewed after a delay, so that a contended lock does not cause requests from
+ * every mount.
+ */
 bool child_watch_on_event(struct core *core, struct inode *inode);
 
 #endif

@@ -45,8 +45,8 @@ void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg
     fetch_one(core, inode, fetch_request_value, done, arg);
 }
 
-/* The callback argument of a read that is sent once for all callers in one of the inode's wait
- * queues. */
+/* The callback argument of a read that several callers share. The callers wait for the result in
+ * one of the inode's wait queues. */
 struct shared_fetch {
     struct core *core;
     struct inode *inode; /* holds a reference */

@@ -21,13 +21,13 @@ struct core;
 struct inode;
 struct zkc_result;
 
-/* Arming a directory (reading and watching all its children) takes three requests per child. So a
- * large directory is armed only after it has had one path walk for every FETCH_NAMES_PER_PASS
- * children. */
+/* Reading and watching all children of a directory (fetch_arm) takes three requests per child. So
+ * for a large directory, the mount does this only after programs have resolved one path through the
+ * directory for every FETCH_NAMES_PER_PASS children. */
 enum { FETCH_NAMES_PER_PASS = 100 };
 
-/* Reads the data and the Stat of the inode's znode. Also reads the names of its children unless it
- * is known to have none, and its ACL unless the ACL is already known. */
+/* Reads the data and the Stat of the inode's znode. Also reads the names of the znode's children,
+ * unless the znode is known to have none. Also reads the ACL, unless the ACL is already known. */
 void fetch_node(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 /* Reads the data and the Stat of the inode's znode, but not its children. With -o posix, also reads
@@ -48,15 +48,15 @@ void fetch_learn_acl(struct core *core, struct inode *inode, const struct zkc_re
  * child_watches allows, they are not watched individually. */
 void fetch_arm(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads the summary of a directory's entries that stat needs (dir_summary.h). If it is cheaper,
- * reads and watches all children instead (fetch_arm). done must not be NULL. */
+/* Reads what stat(2) of a directory needs to know about the directory's entries (dir_summary.h). If
+ * reading and watching all entries is cheaper, calls fetch_arm instead. done must not be NULL. */
 void fetch_summary(struct core *core, struct inode *dir, done_fn done, void *arg);
 
-/* Reads the inode's Stat, kind and ACL, as far as they are not yet known. This is for read-ahead,
- * whose requests are sent together. */
+/* Reads the inode's Stat, kind and ACL, except for those that are already known. Read-ahead uses
+ * this function, and sends many such requests together. */
 void fetch_attributes(struct core *core, struct inode *inode, done_fn done, void *arg);
-/* Reads the data and the Stat of the inode's znode for read-ahead, whose requests are sent
- * together. */
+/* Reads the data and the Stat of the inode's znode. Read-ahead uses this function, and sends many
+ * such requests together. */
 void fetch_value_ahead(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 #endif

@@ -26,7 +26,7 @@ struct refresh_plan;
 
 /* A group of reads. The callback `done` is called once, when all of them have completed. */
 struct fetch_batch {
-    int pending; /* number of unfinished reads and other users of the batch */
+    int pending; /* the number of unfinished reads, plus other holders of the batch */
     int rc;      /* the result for `done`: ZOK, or the error that made the batch fail */
     done_fn done;
     void *arg;
@@ -40,7 +40,8 @@ struct fetch_read {
     struct core *core;
     struct inode *inode; /* holds a reference, so that the inode is not freed during the read */
     char *path; /* owned; the requested path, which stays the same if the inode is renamed */
-    /* The node id of a different inode that had this path when the reply arrived, or 0. */
+    /* If a different inode had taken over this path when the reply arrived, this is the node id of
+     * that inode. Otherwise it is 0. */
     uint64_t successor;
     struct fetch_batch *batch; /* NULL for a background read, which is retried if it fails */
     bool decides;              /* if this read fails, its error becomes the batch's result */
@@ -51,8 +52,8 @@ struct fetch_read {
     bool is_unreadable;  /* the server denied reading the data, so only the Stat is available */
     bool is_one_of_many; /* the request is sent together with many other requests */
     bool is_of_names;    /* the reply may reveal created or deleted names; see renames.h */
-    /* Instead of listing the directory, read its Stat to confirm the changes that watch events have
-     * reported; see listing_delta.h. */
+    /* True if the directory is not listed again. Instead its Stat is read, to confirm that watch
+     * events have reported all changes to its entries; see listing_delta.h. */
     bool is_by_delta;
     uint8_t acl_tries; /* how often the read was repeated because the ACL was missing */
     /* With is_by_delta: the value of inode->dir.child_watch.events when the read was sent. */
@@ -68,10 +69,11 @@ static inline bool fetch_is_answer(int rc)
 /* Returns a new batch of reads. The caller must call fetch_batch_leave after it has issued the
  * reads. */
 struct fetch_batch *fetch_batch_new(done_fn done, void *arg);
-/* Adds a user to the batch, which delays its completion until a matching fetch_batch_leave. */
+/* Takes a reference to the batch of reads. The batch does not complete until a matching
+ * fetch_batch_leave drops the reference. */
 void fetch_batch_join(struct fetch_batch *b);
-/* Removes a user from the batch. When the last user leaves, calls the batch's callback and frees
- * the batch. b may be NULL. */
+/* Drops a reference to the batch of reads. Dropping the last reference calls the batch's callback
+ * and frees the batch. b may be NULL. */
 void fetch_batch_leave(struct fetch_batch *b);
 
 /* Returns a new read of the inode that belongs to the batch, or a background read if batch is NULL.
@@ -91,8 +93,8 @@ void fetch_request_perms(struct fetch_read *r);
 struct fetch_read *fetch_planned(struct core *core, struct inode *inode,
                                  const struct refresh_plan *plan, struct fetch_batch *batch);
 
-/* Sends delayed directory listings at once, for directories in which the kernel may hold a negative
- * entry for a name that now exists. */
+/* Sends delayed getChildren requests at once. This applies to directories in which the kernel may
+ * have cached a name as absent although the name now exists. */
 void fetch_relist_now(struct core *core);
 
 /* Requests what `ls -l` needs to know about the inode: its Stat if wants_stat is true, and its ACL
@@ -104,8 +106,8 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
 /* Continues fetch_arm once the directory's listing is known. Sets a recursive watch first if the
  * directory is large, and then reads the children. */
 void fetch_below(struct core *core, struct inode *dir, struct fetch_batch *arming);
-/* Reads the missing attributes of each child of the directory and watches the child, unless the
- * directory has too many children. */
+/* Reads the missing attributes of each child of the directory, and sets a watch on each child. The
+ * children are skipped if there are too many to watch individually (fetch_is_partial). */
 void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *arming);
 /* Returns true if the directory's children are not watched individually, because there are too many
  * or because the directory has user.zk.quiet. When that first becomes true, the inodes of unused

@@ -97,8 +97,8 @@ static void read_entries(struct summary_read *s)
     fetch_batch_leave(s->batch);
 }
 
-/* Continues the summary after the directory has been listed and watched, or the listing has
- * failed. */
+/* Continues fetch_summary after the attempt to list and watch the directory. rc is the result of
+ * that attempt. */
 static void on_names(void *arg, int rc)
 {
     struct summary_read *s = arg;

@@ -18,14 +18,15 @@ struct inode_fetch {
     struct inode *inode;
     /* Callbacks that wait for fetch_perms, fetch_arm or fetch_summary to finish. */
     struct list waiters[FETCH_QUEUE_COUNT];
-    /* Links the inode into refetch.to_arm or refetch.arming, which hold a reference to it. */
+    /* Links a directory into refetch.to_arm or refetch.arming while it waits for a retry of
+     * fetch_arm. Those lists hold a reference to the inode. */
     struct list to_arm;
     /* Links the inode into refetch.now or refetch.later, until its watch is set again. */
     struct list unwatched;
 };
 
-/* Returns inode->fetch, and allocates it if necessary. The caller must then use one of its
- * lists. */
+/* Returns inode->fetch, and allocates it if necessary. The caller must then add to one of the
+ * structure's lists, because the structure should exist only while a list is in use. */
 struct inode_fetch *inode_fetch_need(struct inode *inode);
 /* Frees inode->fetch if none of its lists is in use. */
 void inode_fetch_trim(struct inode *inode);

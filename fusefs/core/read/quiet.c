@@ -21,7 +21,8 @@ void quiet_mark(struct core *core, struct inode *dir)
     dir->dir.is_quiet = true;
     dirty_note(&dir->dirty);
     list_for_each (l, &dir->children) {
-        /* was_opened of each child must now be saved for a takeover. */
+        /* Mark the child as dirty, because its was_opened flag must now be saved for a daemon that
+         * takes over the mount. */
         dirty_note(&list_entry(l, struct inode, sibling)->dirty);
     }
     if (dir->dir.listing) {

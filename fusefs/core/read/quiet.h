@@ -37,8 +37,9 @@ void quiet_note_event(struct inode *inode);
  * the file because of user.zk.quiet. */
 void quiet_catch_up(struct core *core, struct inode *inode);
 
-/* These two functions record that a descriptor starts and stops waiting for a lock. When the wait
- * ends, any skipped change of the file is read, and background_after_urgent waits for that read. */
+/* These two functions record that a descriptor of the file starts and stops waiting for a lock.
+ * When the wait ends, the mount reads any change of the file that it skipped because of
+ * user.zk.quiet. background_after_urgent waits for that read. */
 void quiet_begin_lock_wait(struct inode *inode);
 void quiet_end_lock_wait(struct core *core, struct inode *inode);
 

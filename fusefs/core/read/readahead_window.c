@@ -19,8 +19,8 @@
 enum {
     PINNED_MAX = 2 * READAHEAD_TOTAL_MAX / READAHEAD_ENTRY_BYTES,
     PINNED_MS_MAX = 30000, /* how long an inode stays pinned while read-ahead is still active */
-    /* How many directory levels the window may descend. Each level takes one refill of the
-     * window. */
+    /* The maximum number of directory levels that read-ahead descends. Each level takes one more
+     * call of readahead_fill. */
     DEPTH_MAX = 32,
 };
 
@@ -33,7 +33,7 @@ struct inode_readahead {
     struct list waiters; /* callbacks that wait for the read that is in flight */
     int64_t pinned_ms;   /* monotonic time at which the inode was last pinned */
     uint64_t run;        /* id of the last read-ahead run that read this inode, or 0 */
-    unsigned requested;  /* bits of enum part that the last run has requested */
+    unsigned requested;  /* the bits of enum part that read-ahead run `run` has requested */
     enum part in_flight; /* PART_ATTRIBUTES, PART_VALUE or PART_NONE */
 };
 
@@ -146,8 +146,9 @@ struct read {
     enum part part;
 };
 
-/* Records that a read of the stream has completed. After the last read, fills the window again,
- * because the replies may have revealed the entries of a directory or the size of a value. */
+/* Records that one read of a read-ahead stream has completed. When no read is left in flight, calls
+ * readahead_fill again, because the replies may have revealed the entries of a directory or the
+ * size of a value. */
 static void end_request(struct readahead_stream *s)
 {
     if (--s->in_flight == 0 && s->end[0] && s->run.refills++ < DEPTH_MAX) {
@@ -184,8 +185,9 @@ static void start_read(struct core *core, struct readahead_stream *s, struct ino
         fetch_value_ahead(core, inode, on_read, r);
     } else {
         if (part == PART_ARM && !inode->perms_known) {
-            /* Read the ACL now. Once a directory's children are watched, the kernel may get the
-             * directory without the lookup that would otherwise read its ACL. */
+            /* Read the directory's ACL now. Normally a lookup of the directory reads the ACL. But
+             * once the directory's children are watched, the kernel may learn of the directory
+             * without a lookup. */
             fetch_perms(core, inode, NULL, NULL);
         }
         (part == PART_SUMMARY ? fetch_summary : fetch_arm)(core, inode, on_read, r);
@@ -228,9 +230,9 @@ bool readahead_fetch_entry(struct core *core, struct inode *inode, done_fn done,
 struct fill {
     struct core *core;
     struct readahead_stream *stream;
-    size_t left;     /* number of bytes that remain in the window */
+    size_t left;     /* the number of bytes that may still be read ahead */
     bool summarizes; /* read only a summary of each directory, and do not watch its children */
-    bool is_full;    /* the window is full, and stream->end is final */
+    bool is_full;    /* the read-ahead window is full, so stream->end will not change */
     unsigned depth;  /* number of directory levels that the fill has descended */
 };
 
@@ -247,7 +249,8 @@ static bool take(struct fill *f, size_t bytes)
  * at most once per read-ahead run, even if the read fails. */
 static void request(struct fill *f, struct inode *inode, enum part part)
 {
-    /* The state does not leak: either it is already in use, or start_read pins the inode below. */
+    /* The structure that need_state allocates does not leak. Either it is already in use, or
+     * start_read below pins the inode, and the structure is freed after the inode is unpinned. */
     struct inode_readahead *state = need_state(inode);
     if (state->run != f->stream->run.id) {
         state->requested = 0;
@@ -351,8 +354,8 @@ static bool fill_entries(struct fill *f, struct inode *dir, size_t from)
     return has_room;
 }
 
-/* Continues filling the window in the directory at path. Starts after the entry `name`, or at the
- * first entry if name is NULL. Returns false when the window is full. */
+/* Continues filling the read-ahead window with entries of the directory at path. Starts after the
+ * entry `name`, or at the first entry if name is NULL. Returns false when the window is full. */
 static bool fill_after(struct fill *f, const char *path, const char *name)
 {
     struct inode *dir = core_find_path(f->core, path[0] ? path : "/");
@@ -377,8 +380,8 @@ void readahead_fill(struct readahead_stream *s)
     char path[READAHEAD_PATH_SIZE];
     memcpy(path, s->at, sizeof(path));
     const struct inode *at = core_find_path(core, path);
-    /* The directory that the thread is accessing is read by the thread's own request, so read-ahead
-     * enters it only after that read. */
+    /* Read-ahead descends into the directory that the thread is accessing only after the thread's
+     * own request has read that directory. */
     bool enters = at && s->run.descends && watch_is_armed(at->watch);
 
     s->in_flight++; /* prevents a nested refill if a read completes at once */

@@ -24,7 +24,8 @@ struct readahead_entry {
 struct readahead_entry readahead_entry(const struct core *core, const struct inode *dir,
                                        size_t index);
 
-/* Requests whatever the cache lacks within the stream's read-ahead window. */
+/* Sends reads for the entries that the stream's thread is expected to access next, unless they are
+ * already cached. The stream's read-ahead window limits how much is read. */
 void readahead_fill(struct readahead_stream *s);
 
 /* Returns the id of the last read-ahead run that requested something for the inode. Returns 0 if

@@ -15,11 +15,12 @@
 #include "fusefs/core/tree/refresh_plan.h"
 #include "fusefs/options/options.h"
 
-/* The maximum number of inodes that one round visits, including those that need no check. */
+/* The maximum number of inodes that one round of periodic checks visits, including inodes that need
+ * no check. */
 enum { PASSED_MOST = 10 * RECHECK_MOST };
 
-/* A check that is in flight. It holds only the path, so that it does not keep the inode in the
- * cache. */
+/* The callback argument of a periodic check of one znode. It holds the path instead of the inode,
+ * so that the check does not keep the inode in the cache. */
 struct look {
     struct core *core;
     char *path; /* owned; the path of the znode that is being checked */
@@ -60,8 +61,9 @@ static void look_at_next(struct core *core)
             looks++;
         }
     }
-    /* If the round has visited every inode, do not remember the last inode. Each round would stop
-     * there, and the reference would keep that inode and its watches forever. */
+    /* If this round of checks has visited every inode, do not remember where it stopped. Every
+     * later round would stop at the same inode, and the reference would keep that inode and its
+     * watches forever. */
     bool was_all = passed == core->cache.table.count;
     struct inode *last = was_all ? NULL : inode_ref(list_entry(l, struct inode, all));
     core_unref(core, r->last);

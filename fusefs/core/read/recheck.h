@@ -6,7 +6,8 @@
  * Periodically checks cached znodes for changes that no watch has reported. If a session may not
  * read a znode when the znode changes, the server discards the session's watch without an event.
  * The server also sends no event for a new ACL. Without this check, the mount would show the old
- * value forever, even after the znode became readable again.
+ * value forever, even after the znode became readable again. Once per recheck_time, the mount reads
+ * the Stat of the next RECHECK_MOST znodes, and rereads whatever differs from the cache:
  *
  *      every recheck_time --> exists for the next RECHECK_MOST znodes
  *                         --> refresh_plan_after_stat --> reread whatever differs

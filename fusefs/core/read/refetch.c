@@ -49,8 +49,8 @@ static void read_after(struct core *core, struct inode *inode, enum refresh_trig
     bool may_be_closed = core->options->posix && inode->kind == INODE_DIR;
     bool is_urgent = background_is_urgent(inode) || may_become_dir || may_be_closed;
     enum background_priority priority = is_urgent ? BACKGROUND_URGENT : BACKGROUND_CHANGED;
-    /* The root's reads are never queued, because its znode may be missing, and
-     * refresh_plan_after_wait does not handle that case. */
+    /* The root directory is always read at once instead of being queued. Its znode may be missing,
+     * and refresh_plan_after_wait, which plans the queued reads, does not handle a missing root. */
     if (!reads_now || !inode->parent || background_has_room(core, priority)) {
         fetch_planned(core, inode, &plan, NULL);
     } else {
@@ -79,9 +79,9 @@ bool refetch_is_busy(const struct inode *inode)
     return inode->idle_events == REFETCH_BUSY_EVENTS;
 }
 
-/* Returns true if the inode is a directory that is not open, whose children are not watched, and
- * whose listing is unused. Such a directory cannot have an inotify watch, and the kernel caches
- * nothing of its listing. */
+/* Returns true if the inode is a directory that nothing uses: it is not open, its children are not
+ * watched, and its listing is unused. No program can have an inotify watch on such a directory, and
+ * the kernel caches nothing of its listing. */
 static bool is_unused_dir(const struct inode *inode)
 {
     return inode->kind == INODE_DIR && inode->watch.below == WATCH_UNARMED && inode->refs == 0 &&
@@ -238,8 +238,8 @@ bool refetch_is_to_arm(const struct inode *dir)
     return dir->fetch && !list_is_empty(&dir->fetch->to_arm);
 }
 
-/* While fetch_arm reads a directory's children, it counts as this many requests against the limit
- * on background requests. */
+/* Each fetch_arm that is being retried counts as this many requests against the limit on background
+ * requests, until it has read the directory's children. */
 enum { ARMING_REQUESTS = 64 };
 
 static void on_armed(void *arg, int rc)

@@ -8,15 +8,15 @@
  * program waits for them. Their number is limited by background.h.
  *
  * A write by this mount triggers the znode's watch too, but the write's reply already says what has
- * changed. So the znode is reread only to set the watch again, and not while another write is about
- * to follow:
+ * changed. So the znode is reread only to set the watch again. That read is postponed while more
+ * writes are likely to follow:
  *
  *      setData in flight:  the watch fires, but nothing is read (inode_local(inode)->writing)
- *      reply received:     refetch_note_own; the znode is read at the end of the step
+ *      reply received:     refetch_note_own; the znode is read at the end of mount_step
  *      rapid writes:       the znode is read after a pause, or earlier if a program needs it
  *
- * The reread is a getData, even for data that the mount has just written. If the znode were gone by
- * then, an exists would leave a watch on the server forever.
+ * The reread is a getData, even for data that the mount has just written. An exists request would
+ * leave a watch on the server forever if the znode had been deleted in the meantime.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,30 +26,32 @@
 struct core;
 struct inode;
 
-/* After this many watch events since a program last used a znode, the mount keeps watching the
- * znode only while a program needs it. */
+/* A znode counts as busy once it has had this many watch events since a program last used it. The
+ * mount keeps watching a busy znode only while a program needs it. */
 enum { REFETCH_BUSY_EVENTS = 16 };
 
 struct refetch {
-    /* The inodes whose watches are set again at the end of the next step in which the mount is
-     * connected. */
+    /* The inodes whose watches must be set again. That happens at the end of mount_step, as soon as
+     * the mount is connected. */
     struct list now;
     struct list later;   /* inodes whose watches are set again after a pause */
     struct list relists; /* delayed directory listings (struct fetch_read) */
     bool is_timed;       /* a timer is running for the inodes in `later` */
-    /* Directories for which fetch_arm has failed. It is retried on the next connection, or after a
-     * backoff delay. The list holds a reference to each directory. */
+    /* The directories for which fetch_arm has failed. fetch_arm is retried on the next connection,
+     * or after a backoff delay. The list holds a reference to each directory. */
     struct list to_arm;
-    /* Directories from to_arm whose retry is waiting for the limit on background requests. */
+    /* The directories whose retry of fetch_arm is due, but must wait until the limit on background
+     * requests allows it. */
     struct list arming;
     bool has_arming_job;
     bool has_arming_timer; /* a timer is running to retry fetch_arm after a refused read */
     /* The last delay before retrying fetch_arm, or 0 if a retry has succeeded since. */
     int arming_pause_ms;
-    /* Counts the reads in flight of changed listings and of new names; see renames.h. */
+    /* The number of reads in flight that may reveal created or deleted names. The detection of
+     * renames uses this count; see renames.h. */
     unsigned name_reads;
-    /* Since the last cache eviction, an event has arrived for a znode for which refetch_is_busy is
-     * true. */
+    /* True if a watch event has arrived for a busy znode (see refetch_is_busy) since the last cache
+     * eviction. */
     bool has_busy;
 };
 
@@ -68,9 +70,10 @@ bool refetch_is_busy(const struct inode *inode);
 /* Reads the Stat of a znode that has newly appeared in a listing, to find out what kind of file it
  * is. */
 void refetch_listed(struct core *core, struct inode *inode);
-/* Reads a name in dir that this mount has removed from the listing, but that a new znode has taken
- * since. This is needed because the directory's watch may have reported both changes before the
- * mount received the reply to its own change. */
+/* Reads the znode `name` in dir. Call this if this mount has removed the name from its cached
+ * listing, but a new znode with the same name has been created since. The mount cannot wait for an
+ * event about the new znode, because the directory's watch may have reported both changes before
+ * the reply to this mount's own change arrived. */
 void refetch_successor(struct core *core, struct inode *dir, const char *name);
 
 /* Retries fetch_arm for the directories for which it has failed, for example during an outage. */
@@ -78,8 +81,9 @@ void refetch_on_connected(struct core *core);
 /* Schedules a retry of the failed fetch_arm calls after a backoff delay. This is for reads that a
  * server has refused. */
 void refetch_arm_later(struct core *core);
-/* Records that the server has refused a background read, which will be retried. Returns true if
- * locks must not be granted until that read has completed. */
+/* Handles a background read of `path` that the server has refused, and that will be retried.
+ * Invalidates the kernel's cached attributes of the path's inode. Returns true if no lock may be
+ * granted until the read has completed. */
 bool refetch_on_refused(struct core *core, const char *path);
 /* Starts rereading all inodes that are still needed, because a new session has no watches yet. Any
  * differences raise inotify events. */
@@ -88,18 +92,19 @@ void refetch_everything(struct core *core);
 /* Schedules a read that sets the inode's watch again, after this mount has changed or created its
  * znode. `changed` is the inode itself or its directory, and is used to detect rapid changes. */
 void refetch_note_own(struct core *core, struct inode *inode, struct inode *changed);
-/* Records that a read of the inode has failed without a result. The read is repeated when the mount
- * is connected, if the inode is still needed then. Otherwise an inotify watcher could miss a
- * change. */
+/* Schedules a read of an inode whose cached state may be outdated, for example because a read has
+ * failed without a result. Without the new read, an inotify watcher could miss a change. The read
+ * is sent when the mount is connected, if the inode is still needed then. */
 void refetch_note_unread(struct core *core, struct inode *inode);
-/* Records that reading and watching the directory's children (fetch_arm) has failed, so that it is
- * retried. The program that looked up the directory may be about to set an inotify watch on it. */
+/* Schedules a retry of fetch_arm, which has failed to read and watch the directory's children. The
+ * retry is needed because the program that looked up the directory may be about to set an inotify
+ * watch on the directory. */
 void refetch_note_unarmed(struct core *core, struct inode *dir);
 /* Returns true if the directory is waiting for a retry of fetch_arm. */
 bool refetch_is_to_arm(const struct inode *dir);
 
 /* Sends the reads that refetch_note_own and refetch_note_unread have scheduled, except those that
- * are delayed because of rapid changes. Call this at the end of each step. */
+ * are delayed because of rapid changes. Call this at the end of each mount_step. */
 void refetch_own(struct core *core);
 /* Sends all scheduled reads at once, including those that are delayed because of rapid changes.
  * Replies arrive in order, so remote changes to those znodes are known before the reply to the

@@ -25,14 +25,15 @@
 #include "fusefs/core/tree/watch_state.h"
 #include "fusefs/options/options.h"
 
-/* One request removes the watches of up to AT_ONCE files. If the connection has no room for the
- * request, it is retried every PAUSE_MS, but at most TRIES times, because the names may be too long
- * ever to fit. */
+/* One request removes the watches of up to AT_ONCE files. If the connection cannot accept the
+ * request at the moment, the request is retried every PAUSE_MS. There are at most TRIES attempts,
+ * because a request with very long names may never be accepted. */
 enum { AT_ONCE = 64, PAUSE_MS = 100, TRIES = 20 };
 /* The pause between two requests that remove watches after a reconnect. */
 enum { PAUSE_AGAIN_MS = 5000 };
-/* The number of children that are sampled to detect subdirectories, in a directory that is too
- * large to read every child. If such a directory has subdirectories, it probably has many. */
+/* If a directory is too large to read every child, the mount samples this many children to detect
+ * subdirectories. A sample is enough, because a large directory that has any subdirectories
+ * probably has many. */
 enum { ASKED_MAX = 20 };
 
 /* The state of the job that gives a directory a recursive watch, and then removes the individual
@@ -44,7 +45,7 @@ struct thinning {
     size_t done, sent;     /* how many of `names` are finished, and how many were sent */
     int pause_ms;          /* the last backoff delay after the server throttled the request */
     int tries;             /* number of consecutive failed attempts */
-    unsigned round;  /* the value of core->tree_watch_round, which identifies the connection */
+    unsigned round;  /* core->tree_watch_round when the job began; identifies the connection */
     bool is_watched; /* the server has confirmed the recursive watch */
     bool is_again;   /* the job restores the watch after a reconnect */
     struct fetch_batch *arming; /* the batch of fetch_arm that waits for the watch, or NULL */
@@ -54,8 +55,9 @@ struct thinning {
 
 static void go_on(struct thinning *t);
 
-/* Lets a waiting fetch_arm go on to read the directory's children. This is called once the
- * recursive watch is set, or cannot be set. */
+/* Resumes a fetch_arm that has been waiting for the recursive watch, so that it reads the
+ * directory's children. This is called once the recursive watch is set, or has turned out to be
+ * impossible to set. */
 static void go_on_arming(struct thinning *t)
 {
     struct fetch_batch *arming = t->arming;
@@ -79,8 +81,8 @@ static void on_pause(void *arg, bool is_due)
     (is_due ? go_on : end_thinning)(arg);
 }
 
-/* Records that the children in the last request have lost their individual watches. A child that
- * has become a directory in the meantime gets its child watch back. */
+/* Records that the last request has removed the individual watches of a batch of children. If one
+ * of these children has become a directory in the meantime, its child watch is set again. */
 static void note_thinned(struct thinning *t)
 {
     for (size_t i = t->done; i < t->sent; i++) {
@@ -276,7 +278,8 @@ static struct thinning *thinning_new(struct core *core, struct inode *dir)
     return t;
 }
 
-/* Starts the job. This only sends requests, so nothing is freed before the first reply arrives. */
+/* Starts the job that sets a directory's recursive watch. This function only sends requests, so
+ * nothing is freed before the first reply arrives. */
 static void start(struct thinning *t, bool has_too_many)
 {
     (has_too_many && t->dir->dir.listing->count > 0 ? request_children_first : go_on)(t);
@@ -307,9 +310,9 @@ struct unwatched {
     struct inode *dir; /* holds a reference */
 };
 
-/* Rereads the directory's watched children after the recursive watch has been removed, so that they
- * get individual watches. This includes children whose reads were in flight: those reads relied on
- * the recursive watch, and their replies arrive before this callback runs. */
+/* Rereads the directory's watched children after the recursive watch has been removed, so that each
+ * child gets its own watch. Children whose reads were in flight during the removal are reread too.
+ * Those reads relied on the recursive watch, and their replies arrive before this callback runs. */
 static void on_unwatched(void *arg, const struct zkc_result *result)
 {
     struct unwatched *u = arg;
@@ -348,8 +351,9 @@ static void on_ended(void *arg, const struct zkc_result *result)
         refetch_on_watch(u->core, ZOO_CHILD_EVENT, u->dir->path);
     }
     list_for_each (l, &u->dir->children) {
-        /* Treat the child as opened, so that user.zk.quiet does not skip its reread. The child may
-         * also have an individual watch, of which the mount would otherwise lose track. */
+        /* Treat the child as opened, so that it is reread even in a directory with user.zk.quiet.
+         * Without the reread, the mount would lose track of any individual watch that the child
+         * has. */
         quiet_note_open(list_entry(l, struct inode, sibling));
     }
     on_unwatched(u, result);

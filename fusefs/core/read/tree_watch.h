@@ -5,16 +5,18 @@
 /*
  * Replaces the watches on the files of a large directory with one recursive watch (zkc_watch_tree),
  * so that the servers keep fewer watches. The directory also keeps its child watch (child_watch.h).
- * The mount receives the same events as before, and receives more if the directory has too many
- * files to watch individually. A directory with subdirectories gets no recursive watch, because the
- * watch would report every change below them.
+ * The recursive watch reports everything that the individual watches would, and also covers a
+ * directory that has too many files to watch individually. A directory with subdirectories gets no
+ * recursive watch, because the watch would report every change below them.
  *
- * While a directory is being armed (fetch_arm), the recursive watch is set first:
+ * When the mount starts to watch all children of a large directory (fetch_arm), it sets the
+ * recursive watch first, so that the files need no watches of their own:
  *
  *      listing known --> add recursive watch --> read the files, setting no watches --> armed
  *
- * An armed directory may become large later. Also, libzookeeper sets the watches of the files again
- * on each new connection. In both cases those watches are removed afterwards:
+ * A directory whose children are all watched ("armed") may become large later. Also, libzookeeper
+ * sets the watches of the files again on each new connection. In both cases the mount adds the
+ * recursive watch, and then removes the watches of the files:
  *
  *      armed --> add recursive watch --> remove the files' watches at the server, in batches
  *
@@ -35,8 +37,8 @@ struct tree_watches {
     struct list dirs; /* struct inode_tree_watch, one for each directory */
     struct list due;  /* directories whose watch is still to be restored on this connection */
     bool has_job;
-    /* A recursive watch, on which a lock may have relied, has been removed. mount_step resets this
-     * flag. */
+    /* True if a recursive watch has just been removed. The lock code must be notified, because a
+     * lock may have relied on that watch. mount_step does so, and resets this flag. */
     bool has_ended;
 };
 
@@ -46,14 +48,15 @@ void tree_watches_init(struct tree_watches *all);
  * the list of large directories. */
 bool tree_watch_note_large(struct core *core, struct inode *dir);
 
-/* Sets a recursive watch on a directory for which fetch_arm is running, and then reads its children
- * as part of the batch `arming`. Returns false, without sending anything, if the directory should
- * not get a recursive watch. */
+/* Sets a recursive watch on a directory for which fetch_arm is running. Then reads the directory's
+ * children, as part of the batch of reads `arming`. Returns false, without sending anything, if the
+ * directory should not get a recursive watch. */
 bool tree_watch_first(struct core *core, struct inode *dir, struct fetch_batch *arming);
 
-/* Removes the recursive watch of a directory whose children have all been read, if any child is a
- * directory. In that case it also resets the directory's watch state, so that the directory is read
- * again. */
+/* Removes the directory's recursive watch if one of its children has turned out to be a directory.
+ * The directory's watch state is then reset, so that the directory is read again. Does nothing if
+ * the directory has too many children to watch individually. Call this after all children have been
+ * read. */
 void tree_watch_check(struct core *core, struct inode *dir);
 
 /* Removes the directory's recursive watch, if it has one, and sets individual watches on the znodes

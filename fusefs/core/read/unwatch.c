@@ -69,8 +69,9 @@ static void on_removed(void *arg, const struct zkc_result *result)
     dropped_watch_free(d);
 }
 
-/* Removes the watches of a dropped inode from the server. The watches stay if the path has an inode
- * again, or if it is an entry in a lock's queue, which the lock code watches. */
+/* Removes from the server the watches of an inode that has left the cache. The watches are kept if
+ * the path has a new inode by now. They are also kept if the path is an entry in a lock's queue,
+ * because the lock code watches those entries. */
 static void remove_unneeded(struct core *core, struct dropped_watch *take)
 {
     struct inode *inode = core_find_path(core, take->path);

@@ -47,7 +47,8 @@ void zxid_regression_check(struct core *core, struct inode *inode, const struct 
         inode->stat_known = true;
     }
     if (known.pzxid != now->pzxid) {
-        /* No incremental update can match this cversion, so the directory is listed again. */
+        /* Record a cversion that no incremental update of the listing can match. This forces the
+         * mount to list the directory again. */
         inode->dir.deletions.cversion = now->cversion + 1;
     }
     inode_set_stat(&core->cache.table, inode, &before);

@@ -34,7 +34,8 @@ void reply_with_handle(struct request *r, struct handle *h, const struct fuse_fi
 enum attr_use {
     ATTR_FOR_STAT, /* a GETATTR without a file descriptor */
     ATTR_FOR_FILE, /* a GETATTR with a file descriptor, for lseek or a cached read */
-    /* A SETATTR. The kernel always applies these attributes, and returns them to no program. */
+    /* The reply is for a SETATTR. The kernel always caches the attributes in such a reply, but does
+     * not pass them to the calling program. */
     ATTR_FOR_SETATTR,
 };
 
@@ -47,9 +48,9 @@ void reply_with_attr(struct request *r, struct inode *inode, enum attr_use use, 
 void reply_with_data(struct request *r, struct handle *h, size_t len, off_t offset);
 
 /* Handles the result of sending a directory entry to the kernel. If err is set, the kernel did not
- * take the lookup reference, so the reference is released. Otherwise the entry's attributes are
- * compared with the inode again, because an invalidation that arrived before the entry had no
- * effect in the kernel. */
+ * take the lookup reference, so this function releases it. Otherwise the function invalidates the
+ * entry's attributes if the inode has changed in the meantime. That is necessary because the kernel
+ * ignores an invalidation that arrives before the entry. */
 void reply_entry_sent(struct core *core, const struct fuse_entry_param *e, int err);
 
 #endif

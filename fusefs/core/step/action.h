@@ -2,9 +2,9 @@
 #ifndef FUSEFS_CORE_STEP_ACTION_H
 #define FUSEFS_CORE_STEP_ACTION_H
 
-/* Adds actions to the current step of the core. An action is a side effect, such as a log message,
- * that the I/O layer executes after the step. See zk_request.h for ZooKeeper requests, and
- * request.h for FUSE replies. */
+/* Adds actions to the output of the current call of mount_step. An action is a side effect, such as
+ * a log message, that the I/O layer executes after mount_step has returned. See zk_request.h for
+ * ZooKeeper requests, and request.h for FUSE replies. */
 #include <stdint.h>
 
 #include "common/log.h"
@@ -17,14 +17,18 @@ struct fuse_pollhandle;
 /* Initializes an empty list of actions. mount_step calls this function. */
 void actions_init(struct mount_actions *actions);
 
-/* Adds a copy of the action to the current step, and takes ownership of take->text and
- * take->more. */
+/* Adds a copy of the action to the output of the current call of mount_step. Takes ownership of
+ * take->text and take->more. */
 void action_add(struct core *core, const struct action *take);
 
-/* Invalidates the inode's attributes in the kernel before the next reply is sent. This does not
- * block, so any step may do it. Since Linux 5.8, the kernel then passes the reply to a pending
- * LOOKUP or GETATTR to the calling program without caching it. The inode therefore keeps the size
- * that readers of its cached pages need. */
+/*
+ * Invalidates the inode's attributes in the kernel before the next FUSE reply is sent. The
+ * invalidation does not block, so it is allowed in any call of mount_step.
+ *
+ * Since Linux 5.8, the kernel does not cache the reply to a LOOKUP or GETATTR that was pending
+ * during an invalidation, and only passes that reply to the calling program. So the kernel keeps
+ * the old file size, which readers of the cached pages still need.
+ */
 void action_inval_attr(struct core *core, uint64_t ino);
 
 /* Frees a poll handle without waking the process that polls. take_poll may be NULL. */
@@ -34,15 +38,18 @@ void action_free_poll(struct core *core, struct fuse_pollhandle *take_poll);
 __attribute__((format(printf, 4, 5))) void action_log(struct core *core, enum log_level level,
                                                       const char *module, const char *fmt, ...);
 
-/* Logs two lines about a failure to save the file at path. The first line is the message followed
- * by ": " and the errno's text. The second line gives the cause, at the info level. The cause has
- * its own line because users' patterns expect the errno's text at the end of the first line, and
- * their alerts expect a single warning. */
+/*
+ * Logs two lines about a failure to save the file at path. The first line is the message, followed
+ * by ": " and the errno's text. The second line gives the cause, at the info level.
+ *
+ * The cause has its own line so that users' log monitoring keeps working. That monitoring expects a
+ * single warning, which ends with the errno's text.
+ */
 __attribute__((format(printf, 6, 7))) void
 action_log_failure(struct core *core, enum log_level level, const char *module,
                    struct failure failure, const char *path, const char *fmt, ...);
 
-/* Queries /proc, and calls done with the result in a later step. */
+/* Queries /proc, and passes the result to done in a later call of mount_step. */
 void action_proc_query(struct core *core, struct proc_query question,
                        void (*done)(void *arg, const struct proc_query *p), void *arg);
 

@@ -3,9 +3,9 @@
 #define FUSEFS_CORE_STEP_DENIAL_LOG_H
 
 /*
- * Logs that an ACL has denied the mount access, once for each znode and permission. The errno that
- * a program gets often hides this cause, because a server accepts any digest password, and because
- * an unreadable directory is shown as a file.
+ * Logs that an ACL has denied the mount access, once for each znode and permission. Programs often
+ * cannot tell that an ACL is the cause of a failure. A server accepts any digest password without
+ * an error, and the mount shows an unreadable directory as a file.
  *
  * A shared tree can have any number of unreadable znodes, so the number of messages is limited per
  * directory and per hour.
@@ -28,8 +28,8 @@ struct denial {
 };
 
 enum denial_log_state {
-    /* Messages are held back while the daemon starts. At that time it logs to the terminal from
-     * which it was started, and would drop these messages. */
+    /* Messages are held back while the daemon starts. During startup the daemon logs to the
+     * terminal from which it was started, and that log would drop these messages. */
     DENIAL_LOG_HOLDING,
     DENIAL_LOG_OPEN,
 };
@@ -49,8 +49,8 @@ struct denial_log {
 /* Logs that the ACL of the znode at path denies perm, which is a ZOO_PERM_ bit. Nothing is logged
  * if the same denial was logged before, or if a limit on these messages has been reached. */
 void denial_log_note(struct core *core, const char *path, int perm);
-/* Logs a denial if the server has refused the request with NOAUTH. Also logs if the servers reject
- * the ACL of the option acl=, or if the mount's chroot does not exist. */
+/* Logs a denial if the server has refused the request with NOAUTH. Also logs two configuration
+ * errors: an ACL in the option `acl=` that the servers reject, and a chroot that does not exist. */
 void denial_log_on_reply(struct core *core, const struct zk_request *request,
                          const struct zkc_result *result);
 /* Logs the messages that were held back during startup. Call this when the mount is ready. */

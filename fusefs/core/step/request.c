@@ -19,12 +19,12 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* How long a request may wait before a signal interrupts it, in the cases where the signal does not
- * interrupt it at once. */
+/* Some signals interrupt a FUSE request only after the request has waited this long; see
+ * request_may_end. */
 enum { MOMENT_MS = 1000 };
-/* Callers that have received a signal are checked every LOOK_EVERY_MS, and most calls finish before
- * the first check. At most LOOKS_MAX are checked at a time, which limits the cost to a few percent
- * of a CPU. */
+/* Every LOOK_EVERY_MS, the mount checks in /proc the processes that have received a signal while
+ * they wait for a reply. Most requests finish before the first check. At most LOOKS_MAX processes
+ * are checked at a time, which limits the cost to a few percent of a CPU. */
 enum { LOOK_EVERY_MS = 20, LOOKS_MAX = 32 };
 
 void requests_init(struct requests *all)
@@ -71,8 +71,9 @@ static void print_path(const struct core *core, uint64_t ino, const char *name, 
     }
 }
 
-/* Returns the start of the message to log if the operation fails, or NULL. The text is prepared
- * before the outcome is known, because the names in op are valid only during the first step. */
+/* Returns the start of the message to log if the operation fails, or NULL if a failure is not
+ * logged. The text is prepared before the outcome is known, because the names in op are valid only
+ * until the current call of mount_step returns. */
 __attribute__((cold, noinline)) static char *describe(const struct core *core, const struct op *op)
 {
     const char *call = call_name(op->kind);
@@ -141,7 +142,8 @@ void request_keep_at(struct request *r, struct request *to, enum request_kind ki
     to->kind = kind;
     to->results = NULL;
     to->on_given_up = NULL;
-    /* A request that is already waiting keeps its position in both lists. */
+    /* A request that is already waiting keeps its position in the lists requests.waiting and
+     * requests.signalled. */
     list_push_back(list_is_empty(&r->link) ? &r->core->requests.waiting : &r->link, &to->link);
     list_init(&to->signalled);
     if (!list_is_empty(&r->signalled)) {
@@ -306,7 +308,8 @@ static void on_disposition(void *arg, const struct proc_query *p)
     bool may_end = request_may_end(r->kind, (enum caller)p->found, waited_ms, &must_withdraw);
 
     if (must_withdraw && r->changes == 1 && r->open_change) {
-        /* The write's result shows whether the cancellation came in time. */
+        /* Try to cancel the write. The write's own result will show whether it was cancelled before
+         * it was sent. */
         zk_request_cancel(core, r->open_change);
     }
     r->is_withdrawn = must_withdraw && r->changes == 0;

@@ -3,16 +3,17 @@
 #define FUSEFS_CORE_STEP_REQUEST_H
 
 /*
- * Tracks a FUSE request from its arrival until its single reply. An operation either replies in the
- * step in which the request arrives, or "keeps" the request as the first member of a struct that
- * holds the operation's state. A request is "open" until it has had its reply.
+ * Tracks a FUSE request from its arrival until its single reply. An operation may reply at once, in
+ * the call of mount_step that delivers the request. Otherwise the operation "keeps" the request, as
+ * the first member of a struct that holds the operation's state. A request is "open" until it has
+ * had its reply.
  *
  * If the calling process gets a signal, the mount may give up a kept request by replying EINTR. The
- * operation still runs to its end, but its reply is dropped. If its change succeeds after that, the
- * kernel does not know of the change, and is notified as if another host had made it.
+ * operation still runs to its end, but its reply is dropped. If the operation then changes a znode,
+ * the kernel is notified as if another host had made the change.
  *
  * A signal alone does not end a request. The mount keeps checking in /proc what the signal will do
- * to the caller (enum caller), and gives the request up as follows:
+ * to the caller (enum caller), and decides by the kind of request when to give the request up:
  *
  *                       the signal is fatal   a signal handler is to run
  *      REQUEST_STANDS   after a second        never
@@ -38,10 +39,10 @@ struct core;
 struct query_results;
 
 enum request_kind {
-    REQUEST_CHANGES, /* sends ZooKeeper writes that name this request as their requester */
-    REQUEST_READS,   /* changes nothing, or nothing permanent */
+    REQUEST_CHANGES, /* the request sends ZooKeeper writes, and is their `requester` */
+    REQUEST_READS,   /* the request changes nothing, or nothing permanent */
     REQUEST_QUEUES,  /* like REQUEST_READS, but may wait forever for another process */
-    REQUEST_STANDS,  /* is carried out even if the calling process is interrupted */
+    REQUEST_STANDS,  /* the request is carried out even if the calling process is interrupted */
 };
 
 struct request {
@@ -59,14 +60,14 @@ struct request {
     struct list signalled; /* in requests.signalled, once the caller has received a signal */
     unsigned changes;      /* number of ZooKeeper writes issued, not counting refused writes */
     uint64_t open_change;  /* id of the ZooKeeper write that awaits its reply, or 0 if none */
-    /* The caller has received EINTR with the promise that nothing changes, so further writes are
-     * refused. */
+    /* True if the calling process has received EINTR, which promises that the operation has changed
+     * nothing. Any further ZooKeeper write for this request is therefore refused. */
     bool is_withdrawn;
     bool is_begun;    /* the request has had side effects; see request_note_begun */
     bool is_done;     /* the operation has succeeded, so a signal must not cause EINTR */
     bool is_given_up; /* the kernel has received EINTR as the reply */
-    /* The results of /proc queries about the caller, while a deferred operation is being run again
-     * (deferred_op.h). NULL at other times. */
+    /* The results of /proc queries about the calling process. They are set only while an operation
+     * that had to wait is being run again (deferred_op.h), and are NULL at other times. */
     const struct query_results *results;
     /* Called after a signal has ended the request; may be NULL. */
     void (*on_given_up)(struct request *r);
@@ -88,7 +89,8 @@ struct requests {
     bool has_delay_timer;
     /* Counts the requests in flight that no program waits for; see read/background.h. */
     size_t background;
-    /* Counts the refused reads that must succeed before a lock is granted; see zk_request_retry. */
+    /* The number of reads that the server has refused, and whose retries must complete before any
+     * lock is granted; see zk_request_retry. */
     unsigned awaited;
     int64_t refusal_log_ms; /* monotonic time before which no further refused read is logged */
     unsigned writes;        /* number of writes in the current series of rapid writes */
@@ -103,13 +105,13 @@ void requests_init(struct requests *all);
  * function. */
 void request_begin(struct request *r, struct core *core, const struct op *op);
 
-/* Allocates `size` zeroed bytes for an operation's state, and moves the request to their start so
- * that the reply can be sent in a later step. Returns the memory, which the caller frees. If memory
- * runs out, replies with ENOMEM and returns NULL. */
+/* Keeps a FUSE request so that a later call of mount_step can reply to it. Allocates `size` zeroed
+ * bytes for the operation's state, and moves the request to the start of that memory. Returns the
+ * memory, which the caller frees. If memory runs out, replies with ENOMEM and returns NULL. */
 void *request_keep(struct request *r, size_t size, enum request_kind kind);
 
-/* Moves the request into `to`, which the caller has allocated, so that the reply can be sent in a
- * later step. */
+/* Moves the FUSE request into `to`, which the caller has allocated, so that a later call of
+ * mount_step can reply to it. */
 void request_keep_at(struct request *r, struct request *to, enum request_kind kind);
 
 /* Returns true if the request still needs a reply. Check this before creating something for the
@@ -119,8 +121,8 @@ static inline bool request_is_open(const struct request *r)
     return r->req != NULL;
 }
 
-/* Returns true if the request with this id, which must be the most recent request, is waiting for a
- * reply in a later step. mount_step calls this function. */
+/* Returns true if the FUSE request with this id has been kept and is still waiting for its reply.
+ * The id must be that of the most recent request. mount_step calls this function. */
 bool request_is_waiting(const struct core *core, uint64_t id);
 
 /* ---- replying -------------------------------------------------------------------------------- */
@@ -155,9 +157,9 @@ void request_on_signal(struct core *core, uint64_t id);
 /* Records that the request has had side effects, so that a daemon that takes over the mount must
  * not simply run it again. */
 void request_note_begun(struct request *r);
-/* Records that a request whose reply is only an errno has succeeded, although the reply follows in
- * a later step. The change is visible from now on, so the reply must report success even if a
- * signal arrives or a new daemon takes over. */
+/* Records that the operation has succeeded, although its reply will be sent later. The change is
+ * already visible, so the reply must report success even if a signal arrives or a new daemon takes
+ * over. Use this only for a request whose reply consists of nothing but an errno. */
 void request_note_succeeded(struct request *r);
 /* Counts a ZooKeeper write that is issued on behalf of the FUSE request, and returns an id for the
  * write. Only zk_request.c calls this function and request_end_change. */
@@ -166,9 +168,9 @@ uint64_t request_begin_change(struct request *r);
  * cancelled, ends the FUSE request as interrupted. */
 void request_end_change(struct request *r, int rc);
 
-/* Returns true if a request whose caller has received a signal may be ended now, even if it has
- * already sent a write. The table at the top of this file has the rules. Sets *must_withdraw if the
- * request's write should be cancelled, provided that it is still unsent. */
+/* Returns true if a FUSE request whose caller has received a signal may be ended now, even if the
+ * request has already sent a ZooKeeper write. Sets *must_withdraw if a write of the request that is
+ * still unsent should be cancelled. The table at the top of this file has the rules. */
 bool request_may_end(enum request_kind kind, enum caller caller, int64_t waited_ms,
                      bool *must_withdraw);
 

@@ -18,8 +18,9 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/request.h"
 
-/* SERIES_WRITES writes count as a rapid series if each is sent within SERIES_PAUSE_MS of the reply
- * to an earlier write. During a series, background reads are held back for up to DELAY_MS. */
+/* The mount is in a rapid series of writes once SERIES_WRITES writes in a row have each followed
+ * the reply to an earlier write within SERIES_PAUSE_MS. During such a series, background reads are
+ * held back for up to DELAY_MS. */
 enum { SERIES_WRITES = 8, SERIES_PAUSE_MS = 200, DELAY_MS = 50 };
 
 static void count_as_pending(struct core *core, struct zk_request *a)
@@ -275,8 +276,8 @@ void zk_request_delete(struct core *core, const char *path, int version, struct 
     add_change(core, ZK_REQUEST_DELETE, path, requester, done, arg)->version = version;
 }
 
-/* Copies the steps of a multi, followed by their paths, into a single allocation. Returns NULL if
- * memory runs out. */
+/* Copies the operations of a multi, followed by their paths, into a single allocation. Returns NULL
+ * if memory runs out. */
 static struct zkc_step *copy_steps(const struct zkc_step *steps, int count)
 {
     size_t bytes = (size_t)count * sizeof(*steps);

@@ -3,20 +3,20 @@
 #define FUSEFS_CORE_STEP_ZK_REQUEST_H
 
 /*
- * Issues ZooKeeper requests from inside a step of the core. Each function queues one request, and
- * corresponds to the function of the same name in client/zkc/zkc.h. The callback `done`, which may
- * be NULL, receives the reply in a later step. Requests are sent and completed in order.
+ * Issues ZooKeeper requests from inside a call of mount_step. Each function queues one request, and
+ * corresponds to the matching function in client/zkc/zkc.h. The callback `done`, which may be NULL,
+ * receives the reply in a later call of mount_step. Requests are sent and completed in order.
  *
  * During a rapid series of writes, background reads (ZKC_PATIENT | ZKC_MANY) are held back for up
- * to 50 ms and are sent with the next request. In this way, renewing the watches that each write
- * triggers costs no extra round trips or packets.
+ * to 50 ms and are sent with the next request. Each write triggers a watch that must be renewed,
+ * and in this way the renewal costs no extra round trips or packets.
  *
- * Paths and the array of a multi's steps are copied. Data, ACLs and names are borrowed until the
- * reply arrives.
+ * Paths and the array of a multi's operations are copied. Data, ACLs and names are borrowed until
+ * the reply arrives.
  *
- * The `requester` of a write is the FUSE request that waits for the write, and it must outlive the
- * write. The requester may cancel a write that is still unsent (request.h), and the result is then
- * ZKC_WITHDRAWN. If requester is NULL, the write cannot be cancelled.
+ * The `requester` of a write is the FUSE request that waits for the write. The requester must
+ * outlive the write. The requester may cancel a write that is still unsent (request.h), and the
+ * result is then ZKC_WITHDRAWN. If requester is NULL, the write cannot be cancelled.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -77,12 +77,13 @@ void zk_request_timer(struct core *core, int delay_ms, zkc_after_fn fn, void *ar
  * a pending request until it fires. */
 void zk_request_defer_read(struct core *core, int delay_ms, zkc_after_fn fn, void *arg);
 
-/* Returns true if `a` is a read without a deadline that the server has refused, for example with
- * THROTTLEDOP, and that should be retried. A refused read has set no watch. */
+/* Returns true if the request `a` should be retried because the server has refused it, for example
+ * with THROTTLEDOP. This applies only to reads without a deadline (ZKC_PATIENT). A refused read has
+ * set no watch. */
 bool zk_request_is_refused(const struct core *core, const struct zk_request *a, int rc);
-/* Resends a refused read after a delay that doubles with each attempt. Meanwhile the read still
- * counts as pending, and against the limit on background requests. If is_awaited is true, locks are
- * not granted until the read has completed. */
+/* Resends a refused read after a delay that doubles with each attempt. During the delay, the read
+ * still counts as pending, and still counts against the limit on background requests. If is_awaited
+ * is true, no lock is granted until the read has completed. */
 void zk_request_retry(struct core *core, struct zk_request *a, int rc, bool is_awaited);
 
 /* Calls the request's callback, and frees the request. mount_step calls this function. */

@@ -7,15 +7,17 @@
  * because a rename is a transaction that deletes one name and creates or sets another.
  *
  * A directory's Stat holds only the last transaction that changed its entries (pzxid) and the
- * number of such changes (cversion). That last transaction is known to have deleted a name in the
- * following cases, each compared with the previous listing:
+ * number of such changes (cversion). By comparing the new listing with the previous listing, the
+ * mount can tell in three cases that this last transaction deleted a name.
  *
- *      cversion + 1   One name was deleted.
- *      cversion + 2   One name was deleted and one was created, and the directory's watch fired
- *                     before the deleted znode's watch. So the create came first, or was in the
- *                     same transaction.
- *      cversion + 2   The listing is unchanged, so a name was created and deleted again before
- *                     the mount saw it.
+ * In the first case, cversion has grown by 1, and one name was deleted.
+ *
+ * In the second case, cversion has grown by 2, one name was deleted, and one was created. Also, the
+ * directory's watch fired before the deleted znode's watch, so the create came first or was in the
+ * same transaction.
+ *
+ * In the third case, cversion has grown by 2, and the listing is unchanged. So a name was created
+ * and deleted again before the mount saw it.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -39,8 +41,9 @@ struct deletion_record {
 /* Records in the parent directory that the inode has been deleted. Call it before the inode is
  * marked dead. */
 void deletion_record_note(const struct inode *gone);
-/* Determines which transaction deleted an entry of the directory, if the new Stat allows that, and
- * resets the counts. Call it after the directory has been listed again. */
+/* Determines which transaction deleted an entry of the directory, if that can be inferred from the
+ * directory's new Stat. Then resets the counts of created and deleted entries. Call this after the
+ * directory has been listed again. */
 void deletion_record_resolve(const struct inode_table *t, struct inode *dir,
                              const struct Stat *stat);
 

@@ -3,9 +3,9 @@
 #define FUSEFS_CORE_TREE_DIR_SUMMARY_H
 
 /*
- * A directory summary holds what stat(2) needs to know about the entries of a directory that is not
- * armed, which means that the mount does not watch each of its entries. The directory's link count
- * and mtime depend on its entries.
+ * A directory summary holds what stat(2) of a directory needs to know about the directory's
+ * entries, from which its link count and mtime are derived. A summary is used if the mount does not
+ * watch each of the entries.
  *
  * The entries are read once, without watches, so that `ls -l` of the parent does not make the mount
  * track all of them. A summary expires after a while, because no watch reports that an entry has

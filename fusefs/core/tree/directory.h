@@ -18,24 +18,24 @@ struct listing_delta;
 /* The state of a directory's recursive watch. Only a directory that is, or once was, large enough
  * for such a watch has this structure; see read/tree_watch.h. */
 struct inode_tree_watch {
-    struct list link; /* links into one of the lists of struct tree_watches, or into none */
+    struct list link; /* links into tree_watches.dirs or tree_watches.due, or into no list */
     struct inode *dir;
     bool is_requested;
-    /* The value of core.tree_watch_round when the watch was last confirmed, or 0 if it never
-     * was. */
+    /* The value of core.tree_watch_round, which identifies the connection, when the mount last
+     * tried to set the recursive watch. It is 0 if the mount has not tried. */
     unsigned round;
 };
 
 struct inode_directory {
-    struct inode *control;   /* the live inode of its control directory (.zk), or NULL */
-    struct inode *data_file; /* the file that -o dir_data shows in it, or NULL */
+    struct inode *control;   /* the live inode of this directory's .zk control directory, or NULL */
+    struct inode *data_file; /* the file that -o dir_data shows in this directory, or NULL */
     bool has_null_data;      /* the znode is known to have null data at stat.mzxid */
     /* True if this mount keeps showing the znode as a directory although it has data and no
      * children. The flag is cleared when the znode gets its first child. */
     bool is_pinned;
     bool is_quiet; /* the directory is marked with user.zk.quiet; see read/quiet.h */
-    /* True if the first lookup inside this directory is to arm it, that is, to start watching each
-     * of its entries. */
+    /* True if the mount must start watching each entry of this directory at the first lookup inside
+     * the directory. */
     bool arms_on_lookup;
     /* The number of lookups of this directory that did not make the mount watch its entries; see
      * ops_lookup.c. */
@@ -45,10 +45,10 @@ struct inode_directory {
     struct listing *listing; /* a counted reference to the listing, or NULL if unknown */
     /* True if the kernel has opened the directory, or has cached a negative entry in it. */
     bool is_listing_used;
-    bool has_negative_entries; /* the kernel has cached a name in it as absent */
-    bool is_listing_saved;     /* the listing is in the state saved for a successor daemon */
-    /* True if the directory has children that have not been read yet and were left out of the state
-     * saved for a successor daemon. */
+    bool has_negative_entries; /* the kernel has cached a name in this directory as absent */
+    bool is_listing_saved; /* the listing has been saved for a daemon that takes over the mount */
+    /* True if some children of the directory have not been read yet, and were therefore left out of
+     * the state that is saved for a daemon that takes over the mount. */
     bool has_placeholders;
     unsigned pending_deletes; /* the number of entries with a queued inotify DELETE; see attr.c */
     int64_t listed_ms;        /* monotonic time of the last listing, or 0 if never listed */

@@ -6,6 +6,7 @@
  * A listing delta holds the names that were created or deleted since a directory was last listed,
  * as reported by the directory's recursive watch. The cversion in the directory's Stat shows
  * whether the delta is complete. If it is, the mount can update the listing without a getChildren.
+ * In this example, two events account for a cversion of 9, but not of 10:
  *
  *      listed: a b c, cversion 7 --- b deleted, d created --+--> cversion 9: a c d
  *                                                           +--> cversion 10: an event is
@@ -37,7 +38,8 @@ struct listing_delta {
 bool listing_delta_add(struct listing_delta **n, const char *name, bool has_come);
 /* Frees the delta, and sets *n to NULL. */
 void listing_delta_clear(struct listing_delta **n);
-/* Returns true if the delta exists and has not had to drop any name for lack of room. */
+/* Returns true if the delta is not NULL and holds every changed name, because the limit
+ * LISTING_DELTA_KEPT_MAX has not been exceeded. */
 bool listing_delta_is_complete(const struct listing_delta *n);
 /* Returns true if the item at this index is superseded by a later item with the same name. */
 bool listing_delta_is_outdated(const struct listing_delta *n, size_t index);

@@ -14,7 +14,8 @@ static const struct refresh_plan nothing;
 
 struct refresh_plan refresh_plan_at_first(const struct inode *inode)
 {
-    /* The cached permissions do not count if access to the znode's Stat has been denied so far. */
+    /* The cached permissions are not trusted unless the znode's Stat is known too. The Stat is
+     * unknown if the server has so far denied access to it. */
     bool has_perms = inode->perms_known && inode->stat_known;
     return (struct refresh_plan){
         .value = true,
@@ -34,8 +35,8 @@ struct refresh_plan refresh_plan_after_answer(const struct inode *inode)
     };
 }
 
-/* Returns true if the znode's data must be read, either because the data decides whether the znode
- * is a file or a directory, or because a program has the file open and may continue to use it. */
+/* Returns true if the znode's data must be read. The data is needed if it decides whether the znode
+ * is shown as a file or as a directory. It is also needed if a program has the file open. */
 static bool needs_value(const struct inode *inode)
 {
     bool may_become_file =
@@ -119,9 +120,9 @@ static int relist_delay(const struct inode *dir, int64_t now_ms)
     return since_ms < pause_ms ? (int)(pause_ms - since_ms) : 0;
 }
 
-/* Returns true if the watch event is presumably caused by a write or delete that this mount has in
- * flight. If another client caused it after all, the code that writes or deletes rereads the
- * znode. */
+/* Returns true if the watch event was presumably caused by a write or delete that this mount has in
+ * flight. Such an event can be ignored. If another client caused the event after all, the code that
+ * sent the write or delete rereads the znode. */
 static bool is_own(const struct inode *inode, enum refresh_trigger trigger)
 {
     return (trigger == REFRESH_DATA_SET && inode_local(inode)->writing > 0) ||
@@ -230,8 +231,8 @@ struct refresh_plan refresh_plan_after_session(const struct inode *inode)
         return plan;
     }
     plan.children = lacks_child_watch(inode);
-    /* Read a directory's ACL again. After a takeover, the new daemon inherits the cached
-     * permissions, but it may be logged in with another identity. */
+    /* Read a directory's ACL again. A daemon that takes over the mount inherits the cached
+     * permissions, but may be logged in with another identity. */
     plan.perms = inode->kind == INODE_DIR && inode->perms_known;
     if (watch_has_data(inode->watch) && inode->kind != INODE_UNKNOWN) {
         return plan;

@@ -14,9 +14,9 @@
 
 #include "fusefs/core/tree/inode.h"
 
-/* A value up to this size is fetched before any program reads it. That happens when the file is
- * first accessed, and again after each change, because the inotify event is likely to bring
- * readers. */
+/* A znode's value of up to this size is fetched before any program reads it. The value is fetched
+ * when the file is first accessed. It is fetched again after each change, because programs are
+ * likely to read the file when they get the inotify event. */
 enum { REFRESH_EAGER_BYTES = 65536 };
 
 /* Changes made through this mount that are less than this many milliseconds apart count as one
@@ -41,8 +41,8 @@ struct refresh_plan {
     /* After the Stat, also read the data if it has changed and is worth transferring. */
     bool value_if_changed;
     bool children; /* read the names of the children */
-    /* Take the children's names from inode->dir.delta instead of listing them, if the Stat confirms
-     * that the delta is complete. */
+    /* True if the listing is to be updated from the changes recorded in inode->dir.delta, instead
+     * of by a getChildren. The directory's Stat must confirm that no change is missing. */
     bool children_by_delta;
     bool perms; /* read the ACL */
     /* True if the reply with the data or the Stat may make further reads necessary; see
@@ -57,8 +57,8 @@ struct refresh_plan refresh_plan_at_first(const struct inode *inode);
 /* Returns true if the znode's data is worth fetching after a change, and false if the Stat is
  * enough. */
 bool refresh_plan_wants_value(const struct inode *inode);
-/* Returns the reads that are still needed after a read with leads_on set has shown that the znode
- * exists. */
+/* Returns the follow-up reads that are needed after a first read has shown that the znode exists.
+ * This applies if the first read's plan had refresh_plan.leads_on set. */
 struct refresh_plan refresh_plan_after_answer(const struct inode *inode);
 /* Updates the inode's watch state after a watch has fired, and returns the reads that are
  * needed. */
@@ -74,8 +74,8 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
 /* Returns the reads that revalidate a znode that was cached in an earlier session. It leaves out
  * the reads that a program has already caused in the new session. */
 struct refresh_plan refresh_plan_after_session(const struct inode *inode);
-/* Returns the reads that are still needed when a postponed refresh gets to run, either for a newly
- * listed name or after watch events. */
+/* Returns the reads that an inode still needs when it leaves the queue of background reads. The
+ * inode was queued because its name was newly listed, or because of watch events. */
 struct refresh_plan refresh_plan_after_wait(const struct inode *inode, int64_t now_ms);
 /* Returns the reads that set the watches again on a znode that this mount has changed or
  * created. */

@@ -105,8 +105,9 @@ void times_attach(struct inode_table *t, struct inode *inode)
     if (st_ino_is_znode(inode->st_ino)) {
         return;
     }
-    /* Keep the temporary inode number if a program read the file before it was stored. A program
-     * that follows a log would take a new inode number for a new file, and read the file again. */
+    /* Keep the temporary inode number if a program read the file before the file was stored in
+     * ZooKeeper. If the number changed, a program that follows a log would assume that the file was
+     * replaced, and would read it again. */
     if (inode->st_ino && inode_local(inode)->read_early) {
         need(inode)->st_ino = inode->st_ino;
     }

@@ -37,16 +37,17 @@ int64_t times_to_ms(const struct timespec *t);
 
 struct times {
     struct hlink by_znode;
-    /* Links into inode_table.held_numbers. Its hash is the reserved inode number, or 0 if the
-     * structure is not in that table. */
+    /* Links this structure into inode_table.held_numbers. by_number.hash is the reserved inode
+     * number, or 0 if the structure is not in that table. */
     struct hlink by_number;
-    /* The znode's st_ino_of_znode, which is the key of these times while no inode holds them. */
+    /* The inode number that st_ino_of_znode derives for the znode. It is the key of this structure
+     * in inode_table.times, which holds the structure after the inode has been freed. */
     uint64_t znode;
     uint64_t st_ino;      /* the inode number that the file showed, which a rename preserves */
     int64_t entries_ms;   /* when an entry was last created or deleted, or 0 if unknown */
     int64_t entries_zxid; /* the pzxid for which entries_ms is valid, or 0 if unknown */
-    /* True if this mount saw an entry being created or deleted, so that entries_ms cannot be
-     * derived again from the current entries. */
+    /* True if this mount has seen an entry of the directory being created or deleted. entries_ms
+     * then cannot be derived again from the directory's current entries. */
     bool has_moved;
     int64_t attr_ms; /* when the ACL, name or times last changed, or 0 if unknown */
     /* True if a program has set mtime and atime. They are shown while the znode's mzxid equals
@@ -55,12 +56,12 @@ struct times {
     /* The mzxid of the version for which mtime and atime were set, or -1 for whichever version the
      * mount reads next. */
     int64_t set_mzxid;
-    /* Kept with full precision, because programs check that they read back the time that they
-     * set. */
+    /* The mtime and atime that a program has set. They are kept with full precision, because
+     * programs check that they read back the time that they set. */
     struct timespec mtime;
     struct timespec atime;
-    /* True if mtime and atime also apply to the znode's next version, provided that it matches
-     * next_len and next_version. */
+    /* True if mtime and atime also apply to the znode's next version, provided that its length is
+     * next_len and its version number is next_version. */
     bool spans_write;
     int32_t next_len;
     int32_t next_version;
@@ -74,23 +75,24 @@ void times_attach(struct inode_table *t, struct inode *inode);
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
 
-/* Reserves the inode's st_ino when the inode stops representing its znode while the znode continues
- * to exist. Another inode of that znode gets a different st_ino for as long as this inode, or its
- * struct times, is kept. */
+/* Reserves the inode's st_ino, so that no other inode gets the same number. Call this when the
+ * inode stops representing a znode that continues to exist. A new inode for that znode gets a
+ * different st_ino for as long as the old inode, or its struct times, is kept. */
 void times_hold_number(struct inode_table *t, struct inode *inode);
-/* Reserves the st_ino of an inode restored in a takeover, as times_hold_number does, if the inode
- * is dead or its st_ino is not the one derived from its znode. */
+/* Calls times_hold_number, if necessary, for an inode that was restored from the previous daemon's
+ * state. It is necessary if the inode is dead, or if its st_ino differs from the number that is
+ * derived from its znode. */
 void times_resume(struct inode_table *t, struct inode *inode);
-/* Gives the inode an st_ino other than the one derived from its znode, because it replaces an
- * earlier inode of the same znode. The kernel removes the inotify watches of the earlier inode, and
- * a watching program does not add them again if it finds the same inode number. */
+/* Gives the inode an st_ino that differs from the number derived from its znode. Use this when the
+ * inode replaces an earlier inode of the same znode. The kernel removes the inotify watches of the
+ * earlier inode, and a watching program adds them again only if it sees a new inode number. */
 void times_renumber(const struct inode_table *t, struct inode *inode);
 
 /* Advances the directory's mtime, because an entry was created or deleted at about now_ms. */
 void times_entries_changed(struct inode *dir, int64_t now_ms);
 /* Records that the directory has been listed at this pzxid. are_compared is false if there was no
- * earlier listing to compare with. In that case, the directory's mtime advances if its pzxid has
- * grown. */
+ * earlier listing to compare with. Without such a comparison, this function advances the
+ * directory's mtime if the pzxid has grown. */
 void times_names_read(struct inode *dir, int64_t pzxid, bool are_compared, int64_t now_ms);
 /* Raises the directory's mtime to ctime_ms, the creation time of one of its entries, unless the
  * directory's mtime may already have been shown to a program. */
@@ -108,7 +110,7 @@ void times_keep_shown(struct inode *inode, int64_t now_ms);
 bool times_set(const struct inode_table *t, struct inode *inode, const struct timespec *atime,
                const struct timespec *mtime, int64_t now_ms);
 /* Preserves the inode's atime and mtime across the znode's next setData, which will store len
- * bytes. Use it for a setData that contains no change that a program makes after this call. */
+ * bytes. Use this only if that setData contains nothing that a program writes after this call. */
 void times_span_write(struct inode *inode, int32_t len);
 /* Undoes times_span_write after the setData has failed, because the znode's next version will then
  * come from another client. */

@@ -32,19 +32,22 @@ struct watch_gap {
     int64_t *seen;
 };
 
-/* Opens a gap that begins after since_zxid. If an earlier gap is still open, it is merged into the
- * new gap. */
+/* Starts a gap, which is a range of zxids in which changes may be missed, after since_zxid. If an
+ * earlier gap is still open, it is merged into the new gap. */
 void watch_gap_open(struct list *gaps, struct listing *names, int64_t since_zxid);
 
-/* Closes the open gap at until_zxid and returns it, or returns NULL if no gap is open. A closed gap
- * stays in the list, and remains in effect, until it is freed. */
+/* Ends the open gap (the range of zxids in which changes may be missed) at until_zxid, and returns
+ * the gap. Returns NULL if no gap is open. A closed gap stays in the list, and remains in effect,
+ * until it is freed. */
 struct watch_gap *watch_gap_close(struct list *gaps, int64_t until_zxid);
 
-/* Returns true if the change with this mzxid to the named file fell into a gap, and so was missed.
- * It returns true only once for each change. */
+/* Returns true if the mount has missed the change with this mzxid to the named file, because the
+ * mzxid lies within one of the gaps. Normally returns true only once for each change, but may do so
+ * again if memory has run out. */
 bool watch_gap_take(struct list *gaps, const char *name, int64_t mzxid);
 
-/* Returns the zxid after which the oldest gap begins, or 0 if there is none. */
+/* Returns the zxid after which the oldest range of missed changes in `gaps` begins, or 0 if the
+ * list is empty. */
 int64_t watch_gap_oldest(const struct list *gaps);
 
 /* Removes the gap from its list, and frees it. */

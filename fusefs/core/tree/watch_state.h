@@ -52,7 +52,7 @@ enum watch_below {
 
 /* The watch counters that all znodes of a mount share. */
 struct watch_totals {
-    unsigned session; /* counts the sessions that began without watches */
+    unsigned session; /* the number of new sessions so far, each of which begins without watches */
     size_t data;      /* the number of znodes with a data watch */
     size_t children;  /* the number of znodes with a child watch */
 };
@@ -64,8 +64,8 @@ struct watch_state {
     struct watch_totals *totals; /* the mount's counters, or NULL */
 };
 
-/* Says whether the server really has a child watch for a znode in the state WATCH_CHILDREN; see
- * read/child_watch.h. */
+/* Says whether the server really has a child watch for a znode in the state WATCH_CHILDREN, or
+ * whether only a recursive watch covers the znode; see read/child_watch.h. */
 enum child_watch_state {
     CHILD_WATCH_SET,
     CHILD_WATCH_ABSENT, /* only a recursive watch covers the directory */
@@ -84,8 +84,8 @@ enum watch_state_event {
     /* The following events affect the znode's own watches. */
     WATCH_DATA_KNOWN,     /* a read has returned the data or the Stat, and set a data watch */
     WATCH_CHILDREN_KNOWN, /* a read has returned the listing, and set a child watch */
-    /* A read has set a child watch, but the listing was not cached, because memory ran out or the
-     * listing delta was incomplete. */
+    /* A read has set a child watch, but the listing was not cached. Either memory ran out, or the
+     * recorded changes (struct listing_delta) were incomplete. */
     WATCH_CHILDREN_DROPPED,
     WATCH_DATA_FIRED,     /* the data watch has fired */
     WATCH_CHILDREN_FIRED, /* the child watch has fired */
@@ -115,8 +115,9 @@ enum watch_action {
  * is still needed. */
 enum watch_action watch_state_step(struct watch_state *c, enum watch_state_event event);
 
-/* Marks the own watches of all znodes as gone when a new session begins, without visiting each
- * znode. The state of the watches on a directory's children (watch_state.below) does not change. */
+/* Marks the data and child watches of all znodes as gone when a new session begins, without
+ * visiting each znode. watch_state.below, which describes the watches on a directory's children,
+ * does not change. */
 static inline void watch_totals_new_session(struct watch_totals *t)
 {
     *t = (struct watch_totals){ .session = t->session + 1 };
