@@ -9,9 +9,9 @@
 #include "common/xalloc.h"
 #include "fusefs/options/options.h"
 
-/* The lock_dir= of every layout. Locks are kept outside the applications' directories, because an
- * application would mistake any extra child there for one of its members. All layouts use the same
- * path, so that they can be combined. */
+/* The value of lock_dir= in every layout. Locks are kept outside the applications' directories,
+ * because an application would mistake an extra child znode for a cluster member. All layouts use
+ * the same path, so that they can be combined. */
 #define LOCK_DIR "/zkfs/locks"
 
 /* Makes the list of patterns for layout.dirs. The compiler chooses the size of the array, so the
@@ -27,7 +27,7 @@ struct layout {
     bool excludes_dir_data; /* cancels any dir_data= that another layout sets */
     const char *replacers;  /* added to the default of replacers= */
     const char *scratch;    /* added to the default of scratch= */
-    const char *posix_harm; /* the reason why a writable mount refuses the option posix */
+    const char *posix_harm; /* why a writable mount with this layout refuses `-o posix` */
 };
 
 static const struct layout layouts[] = {
@@ -62,7 +62,7 @@ static const struct layout layouts[] = {
          * {"trusted":false}. */
         .excludes_dir_data = true,
         /* Solr caches a file by its znode's version, and a recreated znode repeats earlier version
-         * numbers. So git's saves must update the existing znode. */
+         * numbers. git must therefore update the existing znode when it replaces a file. */
         .replacers = "git",
         .scratch = "*.bak",
         .posix_harm = "a save of security.json could delete and recreate its znode, which turns "

@@ -25,8 +25,8 @@ int layout_expand(struct fusefs_options *o, char **error);
  * options are parsed. */
 void layout_add_dirs(struct fusefs_options *o);
 
-/* Returns a message that explains why a writable mount with these layouts must not use the option
- * posix, or NULL if it may. The caller must free the message. */
+/* Returns a message that explains why these layouts conflict with `-o posix` on a writable mount,
+ * or NULL if there is no conflict. The caller must free the message. */
 char *layout_find_posix_conflict(const char *list);
 
 /* Appends the section of --help that lists each layout's options. */

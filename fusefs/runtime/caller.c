@@ -29,7 +29,7 @@ struct signals {
     uint64_t blocked;
     uint64_t ignored;
     uint64_t caught;
-    bool is_complete; /* the SigCgt line, which is the last signal mask, was read to its end */
+    bool is_complete; /* the last signal mask, SigCgt, was read completely */
     bool is_traced;   /* a debugger decides what happens to every signal except SIGKILL */
 };
 
@@ -65,7 +65,7 @@ enum caller caller_read(const char *status)
     }
     uint64_t coming = s.pending & ~s.blocked & ~s.ignored;
     /* When a signal terminates a process, the kernel makes SIGKILL pending for each of its threads.
-     * It does not do so for a signal that dumps core, so also check for fatal signals that have no
+     * The exception is a signal that dumps core, so also check for fatal signals that have no
      * handler. */
     if ((s.pending & BIT(SIGKILL)) || (!s.is_traced && (coming & ~s.caught & ~HARMLESS))) {
         return CALLER_DIES;
@@ -87,8 +87,8 @@ enum caller caller_look(pid_t thread)
 
 enum { NO_FLAGS = -1 };
 
-/* The system calls that either keep no reference to the path that they look up, or open it for
- * ordinary I/O. flags_arg is the index of the argument that holds the open(2) flags. */
+/* The system calls that only inspect a path or open it for ordinary I/O. flags_arg is the index of
+ * the argument that holds the open(2) flags. */
 static const struct reading {
     long number;
     int flags_arg;

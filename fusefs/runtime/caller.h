@@ -3,9 +3,9 @@
 #define FUSEFS_RUNTIME_CALLER_H
 
 /*
- * Inspects, through proc(5), the caller of a FUSE request: the thread that is blocked in a system
- * call on the mount. The module finds out which system call that is, and what the thread's pending
- * signals would make it do if the call returned.
+ * Uses proc(5) to inspect the caller of a FUSE request, which is a thread blocked in a system call
+ * on the mount. The module finds out which system call that is. It also finds out what the thread's
+ * pending signals would do if the call returned.
  *
  * FUSE reports only that a first signal has arrived. It reports neither the kind of that signal nor
  * any later signal (see request_wait_answer in the kernel's fs/fuse/dev.c). However, the signals
@@ -21,19 +21,20 @@
 /* Classifies a caller by its pending signals, given the text of /proc/TID/status. Returns
  * CALLER_ASKS if the text does not contain all the signal masks. */
 enum caller caller_read(const char *status);
-/* Classifies the thread with this id in the daemon's PID namespace by its pending signals. Returns
- * CALLER_ASKS if the thread cannot be inspected, since FUSE has reported some signal for it. */
+/* Classifies a thread by its pending signals. `thread` is its id in the daemon's PID namespace. If
+ * the thread cannot be inspected, returns CALLER_ASKS, because FUSE has reported that it received
+ * some signal. */
 enum caller caller_look(pid_t thread);
 
 /* Reads /proc/TID/syscall into `text`. If the thread has not gone to sleep yet, this waits about 50
  * ms at most for it to do so. Returns false if the file cannot be read. */
 bool caller_get_syscall(pid_t thread, char *text, size_t size);
 
-/* Returns true if a caller's system call only reads the path that it is looking up, so that it
- * cannot lead to an inotify watch. `syscall` is the text of /proc/TID/syscall, read while the
- * caller waits for the FUSE reply. A program that is about to watch a directory is in a different
- * system call. To watch the directory later without another lookup, a program would have to change
- * into it, bind-mount it or open it with O_PATH, and the result is false for those calls too. */
+/* Returns true if a thread's system call only reads the path that it is looking up, and so cannot
+ * lead to an inotify watch. `syscall` is the text of /proc/TID/syscall, read while the thread waits
+ * for the FUSE reply. The result is false for inotify_add_watch. It is also false for chdir, a bind
+ * mount and an open with O_PATH, because these let a program add a watch later without another
+ * lookup. */
 bool caller_read_call(const char *syscall);
 /* Applies caller_read_call to the current system call of the thread with this id. Returns false if
  * the call cannot be inspected. */

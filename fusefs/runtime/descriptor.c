@@ -18,7 +18,8 @@ enum { SEARCHED_MAX = 4096 };
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
 
 /* The system calls whose first argument is a descriptor. offset_arg is the index of the offset
- * argument, if there is one, and is_asking marks the calls that read no data. */
+ * argument, if there is one. is_asking is true for the calls that read no data, such as lseek and
+ * fstat. */
 static const struct call {
     long number;
     int offset_arg;

@@ -18,10 +18,14 @@ struct descriptor {
     bool is_pread;  /* the system call passes an explicit offset, as pread does */
 };
 
-/* Describes the descriptor for the file `st_ino` that the thread's current system call uses, or
- * else the last descriptor for that file that is found in the thread's process. Pass is_asked_by_it
- * if the kernel has said that the call uses a descriptor for this file. The inode number of that
- * descriptor is then not compared, because proc(5) may still show an older number. */
+/*
+ * Describes the descriptor through which the thread is accessing the file `st_ino`. If the thread's
+ * current system call uses no such descriptor, the last matching descriptor of its process is used.
+ *
+ * Set is_asked_by_it if the FUSE request shows that the system call uses a descriptor for this
+ * file. The descriptor's inode number is then not checked, because proc(5) may still show an older
+ * number.
+ */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
 /* Checks whether the thread's process, or one of its children, has a file with either inode number

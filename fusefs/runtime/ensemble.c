@@ -15,8 +15,8 @@
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
-/* Runs a step of the core for an event whose handling may depend on the identity with which the
- * mount is logged in to the servers. */
+/* Passes an event to the mount's state machine, together with the identity under which the mount is
+ * logged in to ZooKeeper. */
 static void step_with_identity(struct fusefs *fs, struct mount_event ev)
 {
     struct identity identity;
@@ -161,9 +161,9 @@ int ensemble_new_cache(struct fusefs *fs, const struct disk_cache_options *optio
     return disk_cache_new(options, fs->zkc, &callbacks, &fs->cache);
 }
 
-/* Only one thread sends at a time, which keeps the requests in order. That thread also sends the
- * requests that other steps queue in the meantime, including the steps that it runs itself when zkc
- * completes a request immediately. */
+/* Only one thread sends ZooKeeper requests at a time, which keeps them in order. The sending thread
+ * also sends any requests that are queued in the meantime. Those can come from other threads, or
+ * from its own callbacks when zkc completes a request immediately. */
 void ensemble_send(struct fusefs *fs)
 {
     struct list zk_requests;

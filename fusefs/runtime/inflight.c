@@ -88,10 +88,10 @@ static void save_request(struct record_log *log, const struct inflight_request *
     }
 }
 
-/* Returns true if a READDIR or READDIRPLUS reply can be saved in the journal's shared entries
- * buffer. In the log, the replies for a directory would take more space than its inodes. The buffer
- * is free once all earlier replies have been sent. If a successor resends an earlier reply with the
- * wrong bytes, no harm is done, because the kernel rejects a second reply to a request. */
+/* Returns true if a READDIR or READDIRPLUS reply can be saved in the buffer that journal_entries
+ * returns. These replies share one buffer because they would take too much space in the log. The
+ * buffer can be reused once all earlier replies have been sent. The next daemon may then resend an
+ * earlier reply with the wrong bytes, but the kernel rejects a second reply to a request. */
 static bool may_use_entries(struct inflight *f, uint32_t opcode, const struct wire_reply *reply)
 {
     bool is_free = atomic_load(&f->unsent) == 1; /* only this reply is unsent */
@@ -306,8 +306,8 @@ void inflight_load(struct inflight *f, struct journal *j, int fd)
     }
     htable_fini(&loaded);
     for (int i = 0; i < JOURNAL_SLOTS; i++) {
-        /* Mark a FORGET in this slot as processed, so that it is never run twice. If it still has
-         * to run, it will be saved in the log from now on. */
+        /* If this request buffer holds a FORGET, mark it as processed, so that it is never run
+         * twice. A FORGET that still has to run is saved in the journal's log from now on. */
         const struct fuse_in_header *header = journal_slot(j, i);
         f->forgotten[i] = is_forget(header) ? header->unique : 0;
     }

@@ -3,20 +3,18 @@
 #define FUSEFS_RUNTIME_INFLIGHT_H
 
 /*
- * Records in the journal the FUSE requests that the daemon has read but not yet replied to, so that
- * a successor daemon can reply to each exactly once. The kernel does not resend these requests, and
- * their callers cannot be killed while they wait. What the successor does depends on when the
- * daemon exited:
+ * Records in the journal the FUSE requests that the daemon has read but not yet replied to. The
+ * next daemon, which takes over the mount, can then reply to each request exactly once. The kernel
+ * does not resend these requests, and their callers cannot be killed while they wait.
  *
- *   the daemon exited           the journal has        the successor
- *   before the request's step   its bytes, in a slot   runs the request
- *   while the core kept it      RECORD_REQUEST         runs the request, with op.is_begun set
- *                                                      if RECORD_BEGUN came last
- *   after the step that         RECORD_REPLY or        sends the saved reply, which the kernel
- *   produced the reply          RECORD_ENTRIES         accepts only once
+ * If the daemon exited before it handled a request, the request's bytes are still in a request
+ * buffer (slot), and the next daemon runs it. If the request was waiting for something, the log has
+ * a RECORD_REQUEST, and the next daemon runs it again. It sets op.is_begun if the request's last
+ * record is RECORD_BEGUN. If the reply had been produced, the log has a RECORD_REPLY or
+ * RECORD_ENTRIES. The next daemon sends that reply, which the kernel accepts only once.
  *
- * The reply to a request that changed nothing is not saved. The successor checks whether the kernel
- * is still waiting for that reply, and if so runs the request again.
+ * A reply need not be saved if its request changed nothing. The next daemon checks whether the
+ * kernel is still waiting for such a reply, and if so runs the request again.
  *
  * Callers of these functions must hold the mount's lock.
  */
@@ -36,7 +34,8 @@ struct op;
 
 struct inflight_request {
     struct list link; /* in inflight.all */
-    /* Keyed by req, or by the request's unique id while the journal is loaded. */
+    /* The link in a hash table. The key is `req`, except that inflight_load uses the request's
+     * unique id. */
     struct hlink by_key;
     fuse_req_t req; /* NULL if the request has not been passed to the core */
     bool is_begun;
@@ -48,22 +47,23 @@ struct inflight_request {
  * to this structure. */
 struct inflight_source {
     const struct fuse_in_header *header;
-    /* The journal slot that holds the request, or -1 if the request was inherited from the previous
-     * daemon. */
+    /* The index of the journal's request buffer that holds the request, or -1 if the request was
+     * inherited from the previous daemon. */
     int slot;
-    /* The entry of an inherited request, until the request's step takes it over. Otherwise NULL. */
+    /* If the request was inherited from the previous daemon, this is its entry in inflight.all. It
+     * is NULL for other requests, and after inflight_save_step has handled the entry. */
     struct inflight_request *saved;
 };
 
 struct inflight {
     struct list all; /* struct inflight_request */
     struct htable by_req;
-    size_t begun; /* the number of requests in the core that have is_begun set */
-    /* The number of replies that earlier steps have produced but not yet sent. The journal is not
-     * compacted while there are any. Any thread may access this field. */
+    size_t begun; /* the number of unanswered requests that have is_begun set */
+    /* The number of FUSE replies that have been produced but not yet sent to the kernel. The
+     * journal is not compacted while this is above 0. Any thread may access this field. */
     atomic_uint unsent;
-    /* For each journal slot, the unique id of the last FORGET request that the core has
-     * processed. */
+    /* For each request buffer in the journal, the unique id of the last FORGET request that was
+     * processed from it. */
     uint64_t forgotten[JOURNAL_SLOTS];
 };
 
@@ -73,15 +73,15 @@ void inflight_fini(struct inflight *f);
 /* Saves all in-flight requests to the log. Call it when the journal starts a complete copy of the
  * state. */
 void inflight_save_all(struct inflight *f, struct record_log *log);
-/* Saves which FUSE requests a step of the core has kept, begun or replied to. op is the operation
- * that the step handled, or NULL. */
+/* Saves in the journal which FUSE requests one call of mount_step has left waiting, begun or
+ * replied to. op is the operation that the call handled, or NULL. */
 void inflight_save_step(struct inflight *f, struct journal *j, const struct op *op,
                         const struct mount_actions *actions);
-/* Saves a FUSE request for the successor daemon, without passing it to the core. */
+/* Saves a FUSE request for the next daemon to run. This daemon does not handle the request. */
 void inflight_defer(struct inflight *f, struct record_log *log,
                     const struct fuse_in_header *header);
-/* Records that a request which the core had kept has had no effect after all. This daemon will not
- * reply to it, so the successor runs it again. */
+/* Records that a waiting FUSE request has had no effect after all. This daemon will not reply to
+ * the request, so the next daemon runs it again. */
 void inflight_take_back(struct inflight *f, struct record_log *log, fuse_req_t req);
 
 /* Loads the previous daemon's requests from the journal. It sends the replies that were saved, and

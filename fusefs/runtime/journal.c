@@ -54,10 +54,13 @@ static void *map(int fd, size_t offset, size_t len)
     return at;
 }
 
-/* Maps the journal's header and request buffers, and faults in the start of each buffer. If the
- * daemon is killed while it reads a request, the kernel handles no page fault for that read, and
- * would fail the request with EIO. Faulting in the whole buffers would cost each mount 4 MB.
- * Returns NULL and sets errno on failure. */
+/*
+ * Maps the journal's header and request buffers. Returns NULL and sets errno on failure.
+ *
+ * The start of each buffer is faulted in now. If the daemon is killed while it reads a FUSE
+ * request, the kernel does not handle page faults for that read, and would fail the request with
+ * EIO. Faulting in the whole buffers would cost each mount 4 MB.
+ */
 static struct journal_header *map_header_and_slots(int fd)
 {
     enum { PAGE_BYTES_MIN = 4096 };
@@ -175,9 +178,9 @@ static bool has_bytes(int fd, size_t offset, const uint8_t *bytes, size_t len)
     return true;
 }
 
-/* Makes one attempt to copy the committed records, and returns -EAGAIN if a compaction interfered.
- * Only a compaction overwrites records. It can leave the start offset unchanged, so this function
- * compares the bytes as well as the range. */
+/* Makes one attempt to copy the committed records. Returns -EAGAIN if a compaction overwrote
+ * records during the copy. A compaction can leave the start offset unchanged, so the function
+ * detects it by comparing the bytes as well as the range. */
 static int read_log_once(int fd, const struct journal_header *header, struct buf *out)
 {
     uint64_t range = atomic_load(&header->range);
@@ -231,8 +234,8 @@ void *journal_entries(const struct journal *j)
 
 /* ---- transactions ---------------------------------------------------------------------------- */
 
-/* The limit drops in proportion to the freed bytes. The amount that a compaction copies therefore
- * stays within a constant factor of what was appended or freed. */
+/* Lowers the compaction threshold (j->limit) in proportion to the freed bytes. A compaction
+ * therefore still copies at most a constant multiple of the bytes that were appended or freed. */
 void journal_note_freed(struct journal *j, size_t bytes)
 {
     if (j->limit > 0) {
@@ -247,8 +250,8 @@ bool journal_wants_whole(const struct journal *j, int64_t now_ms)
 
 bool journal_wants_copy(const struct journal *j, size_t inodes)
 {
-    /* While a directory walk adds inodes, the log grows only because the state does, so a new copy
-     * would free little space. */
+    /* Do not compact a log that is still small for its number of inodes. During a directory walk,
+     * the log grows because of new inodes, so compacting it would free little space. */
     bool has_grown = j->log.len >= j->limit && j->log.len - j->start >= inodes * INODE_BYTES;
     return !j->log.has_failed && j->copy_start == 0 && j->limit > 0 && has_grown;
 }
@@ -274,9 +277,9 @@ static void publish(struct journal *j)
                           memory_order_release);
 }
 
-/* Moves the current state to the start of the log, unless the source and the destination would
- * overlap. It then sets the next compaction limit, and shrinks the log if it is much larger than
- * needed. */
+/* Moves the valid records to the start of the log, unless the source and the destination would
+ * overlap. It then sets the length at which the next compaction is due, and shrinks the log if it
+ * is much larger than needed. */
 static void compact(struct journal *j)
 {
     size_t size = j->log.len - j->start;

@@ -3,7 +3,7 @@
 #define FUSEFS_RUNTIME_JOURNAL_H
 
 /*
- * The journal is a memfd that holds the state which a successor daemon needs to take over the mount
+ * The journal is a memfd that holds the mount's state, so that a new daemon can take over the mount
  * (docs/dev/takeover.md). It contains a header, a reply buffer, one request buffer (slot) for each
  * FUSE worker, and a log of records. A single atomic store commits a transaction, so the daemon may
  * be killed at any instruction. The caller must hold the mount's lock during a transaction.
@@ -28,8 +28,8 @@ struct journal_header {
     uint64_t seed;
     uint64_t pid_namespace;   /* the inode number of the daemon's PID namespace */
     uint32_t uses_page_cache; /* the read mode that was chosen at FUSE_INIT */
-    /* Counts the event helpers. Modulo JOURNAL_HELPERS, it indexes the entry of `helpers` to
-     * overwrite next. */
+    /* The number of event helper processes that have been started. The next pid is written to
+     * helpers[next_helper % JOURNAL_HELPERS]. */
     uint32_t next_helper;
     int32_t helpers[JOURNAL_HELPERS]; /* pids of the latest event helpers; 0 if unused */
     uint8_t init[256];
@@ -45,11 +45,11 @@ struct journal {
     /* The length of `log` at which compaction is due. If it is 0, the next transaction must write
      * the whole state. */
     size_t limit;
-    /* The offset in `log` of the copy of the state that is being appended, or 0 if no copy is in
-     * progress. */
+    /* While a new copy of the state is being appended to `log`, this is the offset at which the
+     * copy starts. Otherwise it is 0. */
     size_t copy_start;
-    /* The monotonic time of the last transaction that did not fit, or 0 if the last transaction
-     * succeeded. */
+    /* The monotonic time at which a transaction last failed for lack of space in the journal. It is
+     * 0 if the latest transaction succeeded. */
     int64_t failed_ms;
 };
 
@@ -78,8 +78,8 @@ void *journal_entries(const struct journal *j);
 /* Records that about `bytes` bytes of the log have become obsolete, so that the next compaction
  * happens sooner. */
 void journal_note_freed(struct journal *j, size_t bytes);
-/* Returns true if the next transaction must contain the whole state. That applies to the first
- * transaction, and to a retry after a transaction did not fit. */
+/* Returns true if the next transaction must contain the mount's whole state. That applies to the
+ * first transaction, and to the retry after a transaction has failed for lack of space. */
 bool journal_wants_whole(const struct journal *j, int64_t now_ms);
 /* Returns true if the log has grown enough, relative to the number of inodes, that it should be
  * compacted by writing a new copy of the state. */

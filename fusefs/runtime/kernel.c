@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects libfuse to the mount's core. Each FUSE request becomes one step of the core, and this
- * file executes the actions that reply to requests or notify the kernel of changes. */
+/* Connects libfuse to the mount's state machine. Each FUSE request becomes one call of mount_step.
+ * This file also executes the resulting actions that reply to requests or notify the kernel of
+ * changes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -18,8 +19,8 @@
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
-/* Runs a step of the core for one FUSE request. fi is the open file that the request refers to, or
- * NULL. */
+/* Passes one FUSE request to the mount's state machine. fi is the open file that the request refers
+ * to, or NULL. */
 static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
 {
     struct fusefs *fs = fuse_req_userdata(req);
@@ -37,8 +38,8 @@ static void step(fuse_req_t req, struct op *op, const struct fuse_file_info *fi)
     runtime_step(fs, &(struct mount_event){ .kind = MOUNT_ON_OP, .op = op });
 }
 
-/* Runs a step for a FUSE request. The variable arguments are designated initializers for struct
- * op. */
+/* Passes a FUSE request to the mount's state machine. The variable arguments are designated
+ * initializers for struct op. */
 #define STEP(op_kind, fi, ...) step(req, &(struct op){ .kind = (op_kind), __VA_ARGS__ }, fi)
 
 /* libfuse passes some arguments to these callbacks that the core does not need. */
@@ -301,9 +302,9 @@ static void on_signalled(void *arg, bool is_due)
     free(s);
 }
 
-/* Handles FUSE_INTERRUPT. libfuse calls this while it holds the request's lock, and calls it from
- * within kernel_listen if the signal has already arrived. The step therefore cannot run here, and
- * is left to zkc's timer thread. */
+/* Handles FUSE_INTERRUPT by leaving the work to zkc's timer thread. runtime_step cannot be called
+ * here, because libfuse holds the request's lock during this callback. libfuse also runs the
+ * callback from within kernel_listen if the signal has already arrived. */
 static void on_interrupt(fuse_req_t req, void *id)
 {
     struct signalled *s = xmalloc(sizeof(*s));

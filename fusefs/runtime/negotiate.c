@@ -80,8 +80,8 @@ void negotiate_init(void *userdata, struct fuse_conn_info *conn)
     /* Turn off the kernel's writeback cache, because it would delay writes that other hosts need to
      * see. */
     conn->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;
-    /* HANDLE_KILLPRIV_V2 is safe because no file on this mount carries privileges that a write
-     * would have to remove. With it, the kernel need not query for such privileges. */
+    /* HANDLE_KILLPRIV_V2 saves the kernel from querying a file's privileges before a write. With
+     * `-o posix`, the daemon clears the set-uid and set-gid bits itself (chmod_defers_write). */
     conn->want |=
         conn->capable & (FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
                          FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_ASYNC_READ |

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs the notifier threads, which invalidate the kernel's caches and raise inotify events by
- * passing MOUNT_ON_NOTIFY to the core. Such a notification can block on a FUSE request that is
- * waiting for the daemon, so a thread that serves requests must never send it.
+ * Runs the notifier threads, which invalidate the kernel's caches and raise inotify events. They do
+ * so by passing MOUNT_ON_NOTIFY to mount_step. A notification can block until the daemon has
+ * replied to some FUSE request. A thread that serves FUSE requests must therefore never send
+ * notifications.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -93,9 +94,9 @@ static bool may_revive_helper(struct fusefs *fs)
     return r->count <= REVIVALS_MAX;
 }
 
-/* Restarts the event helper after it has died. Once the old helper is reaped, an unrelated process
- * can get its pid, and that process's requests must not be mistaken for the helper's. The pid is
- * therefore cleared first. */
+/* Restarts the event helper (the process that raises inotify events) after it has died. The
+ * helper's recorded pid is cleared first. Once the old helper is reaped, an unrelated process can
+ * get that pid, and its requests must not be mistaken for the helper's. */
 static int revive_helper(struct fusefs *fs)
 {
     log_warn("notify", "the event helper exited; restarting it pid=%d",
@@ -125,8 +126,8 @@ int notifier_raise(struct fusefs *fs, const struct action *m)
     int err = call_helper(fs, m);
     if (err == -EPIPE && !atomic_load(&fs->stopping) && may_revive_helper(fs)) {
         err = revive_helper(fs);
-        /* Retry the event. If the old helper raised it just before dying, it is raised twice, which
-         * is harmless, whereas a lost event is not. */
+        /* Retry the inotify event. It is raised twice if the old helper process raised it just
+         * before dying. A duplicate event is harmless, but a lost event is not. */
         err = err ? err : call_helper(fs, m);
     }
     return err;

@@ -42,8 +42,9 @@ const char *proc_access_limit(bool allows_other_users)
                "directory walks set watches, and the close of each writer stores the file. "
                "Run zkfs in the host's PID namespace";
     }
-    /* Even a daemon that runs as root needs CAP_SYS_PTRACE. Root's other processes have more
-     * capabilities, so the kernel protects them as it does another user's. */
+    /* Even a daemon that runs as root needs CAP_SYS_PTRACE. Without that capability, the kernel
+     * does not let the daemon inspect root's other processes, because they have more capabilities
+     * than the daemon. */
     if ((allows_other_users || geteuid() == 0) && !has_cap_sys_ptrace()) {
         return "the daemon lacks CAP_SYS_PTRACE. For other users, directory walks set watches, "
                "and with hidepid replacers= is off";

@@ -6,14 +6,14 @@
 #include <stdbool.h>
 
 /* Checks whether the daemon can inspect, in /proc, every process that uses the mount. Returns NULL
- * if it can. Otherwise returns a log message that gives the reason, and the features that are off
- * for the processes that it cannot inspect. */
+ * if it can. Otherwise returns a log message, which gives the reason and names the features that
+ * are affected. */
 const char *proc_access_limit(bool allows_other_users);
 
 /* Returns true if the Yama security module keeps the daemon from reading /proc/TID/syscall. A
- * caller's other files in /proc stay readable. This check is separate from proc_access_limit,
- * because that function selects the read mode, and including Yama there would break shared mappings
- * before Linux 6.6. */
+ * caller's other files in /proc stay readable. This check is deliberately not part of
+ * proc_access_limit, whose result selects the read mode. If Yama affected the read mode, shared
+ * mappings would break before Linux 6.6. */
 bool proc_access_hides_syscalls(void);
 
 #endif

@@ -3,9 +3,9 @@
 #define FUSEFS_RUNTIME_RESCUE_H
 
 /*
- * Saves the data that could not be stored in ZooKeeper before the mount ended. Each file is written
- * to a new directory, /var/tmp/zkfs-XXXXXX, which only the daemon's user can read. The log records
- * the original path and the saved copy of each file.
+ * Saves the data that could not be stored in ZooKeeper before the mount ended. The files are
+ * written to one new directory, /var/tmp/zkfs-XXXXXX, which only the daemon's user can read. The
+ * log records the original path and the saved copy of each file.
  */
 struct core;
 

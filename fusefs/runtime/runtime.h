@@ -4,15 +4,14 @@
 
 /*
  * Declares the I/O layer around the mount's core, which is a pure state machine
- * (fusefs/core/mount.h). The layer turns each input into an event, runs one step of the core under
- * the mount's only lock, and executes the resulting actions after releasing the lock. It makes no
- * file system decisions. This header is private to this directory and fusefs.c.
+ * (fusefs/core/mount.h). The layer turns each input into an event, and calls mount_step under the
+ * mount's only lock. It executes the resulting actions after releasing the lock. It makes no file
+ * system decisions. This header is private to this directory and fusefs.c.
  *
- *   thread          events                                                file
- *   FUSE workers    FUSE requests; they never block on the ensemble       kernel.c
- *   zkc I/O         replies, watch events, session state                  ensemble.c
- *   zkc timer       timers, request timeouts, signals                     ensemble.c
- *   two notifiers   kernel notifications, inotify events via the helper   notifier.c
+ * Four kinds of thread produce events. The FUSE workers deliver FUSE requests, and never block on
+ * ZooKeeper (kernel.c). zkc's I/O thread delivers replies, watch events and session changes, and
+ * its timer thread delivers timers, request timeouts and signals (ensemble.c). Two notifier threads
+ * send kernel notifications, and have a helper process raise inotify events (notifier.c).
  */
 #include <limits.h>
 #include <pthread.h>
@@ -41,7 +40,8 @@ struct zkc;
 
 enum { NOTIFIER_THREADS = 2 };
 
-/* Counts restarts of the event helper, to limit their rate. */
+/* Counts restarts of the event helper (the process that raises inotify events), to limit their
+ * rate. */
 struct revivals {
     int64_t since_ms; /* monotonic time at which the current interval began */
     int count;        /* restarts attempted since since_ms */
@@ -53,13 +53,13 @@ struct fusefs {
 
     pthread_mutex_t lock;
     struct core *core;          /* protected by lock */
-    atomic_uint_fast64_t steps; /* the number of steps that the core has taken */
-    /* The unsent ZooKeeper requests (struct zk_request) of all steps, in step order. Protected by
-     * lock. */
+    atomic_uint_fast64_t steps; /* the number of calls of mount_step so far */
+    /* The ZooKeeper requests (struct zk_request) that have not been sent yet, in the order in which
+     * mount_step produced them. Protected by lock. */
     struct list zk_requests;
     bool is_sending; /* a thread is sending zk_requests; protected by lock */
-    /* The time at which a notifier next has work, from the last step's mount_actions.notify_ms.
-     * Protected by lock. */
+    /* The time at which a notifier thread next has work, as reported by the latest call of
+     * mount_step. Protected by lock. */
     int64_t notify_ms;
     bool is_notifier_done; /* the notifier threads must exit; protected by lock */
     bool is_notifier_held; /* the notifier threads are paused; protected by lock */
@@ -100,13 +100,13 @@ struct fusefs {
     atomic_bool stopping;
 };
 
-/* Runs one step of the core for the event, and executes the resulting actions. It first fills in
- * the event's time and session state. Any thread may call it, without holding the lock. Defined in
+/* Passes the event to mount_step, and executes the resulting actions. It first fills in the event's
+ * time and session state. Any thread may call this function, but must not hold fs->lock. Defined in
  * step.c. */
 void runtime_step(struct fusefs *fs, struct mount_event *ev);
 
-/* Fills in libfuse's table of operations with callbacks that each run a step of the core. The FUSE
- * session's userdata must be the struct fusefs. Defined in kernel.c. */
+/* Fills in libfuse's table of operations with callbacks that pass each request to mount_step. The
+ * FUSE session's userdata must be the struct fusefs. Defined in kernel.c. */
 void kernel_fill_ops(struct fuse_lowlevel_ops *ops);
 /* Arranges for a FUSE_INTERRUPT of the request to reach the core as MOUNT_ON_SIGNAL with this id.
  * No thread may reply to the request during this call. Defined in kernel.c. */
@@ -128,16 +128,18 @@ void ensemble_send(struct fusefs *fs);
 /* Returns the options for the ZooKeeper client, taken from the mount's options. The result borrows
  * from *o. Defined in connect.c. */
 struct zkc_options connect_options_of(const struct fusefs_options *o);
-/* Tests the option acl= by sending a create request that changes nothing. The request fails with
- * ZINVALIDACL if the servers reject the ACL. Defined in connect.c. */
+/* Tests whether the servers accept the mount option acl=, by sending a create request that changes
+ * nothing. The request fails with ZINVALIDACL if the servers reject the ACL. Defined in
+ * connect.c. */
 void connect_ask_acl(struct zkc *zkc, zkc_done_fn done, void *arg);
-/* Waits until the given session can read the mount's root znode, and returns what fusefs_connect
- * would. Defined in connect.c. */
+/* Waits until the given session can read the mount's root znode. The return values are the same as
+ * for fusefs_connect. Defined in connect.c. */
 int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
 
-/* Keeps the inherited ZooKeeper session alive on a temporary connection that sends only pings. This
- * is needed because the core can handle no events while its state is being restored. Returns NULL
- * if the state is small, or if there is no session to resume. Defined in side_session.c. */
+/* Keeps the previous daemon's ZooKeeper session alive on a temporary connection that sends only
+ * pings. This is needed because the mount cannot handle events while its state is being restored.
+ * Returns NULL if the state is small, or if there is no session to resume. Defined in
+ * side_session.c. */
 struct side_session *side_session_keep_alive(struct fusefs *fs);
 /* Closes the temporary connection and frees s, but leaves the ZooKeeper session open. s may be
  * NULL. Defined in side_session.c. */
@@ -145,7 +147,7 @@ void side_session_leave(struct side_session *s);
 
 /* Starts the notifier threads. Returns 0 or -errno. Defined in notifier.c. */
 int notifier_start(struct fusefs *fs);
-/* Lets the paused notifier threads run, unless the daemon is handing the mount over to a successor.
+/* Lets the paused notifier threads run, unless the mount is being handed over to the next daemon.
  * Defined in notifier.c. */
 void notifier_release(struct fusefs *fs);
 /* Stops the notifier threads, and waits for them to finish their current notifications. Defined in
@@ -158,10 +160,10 @@ int notifier_raise(struct fusefs *fs, const struct action *m);
 /* Handles FUSE_INIT, and chooses between direct I/O and the page cache. userdata is the struct
  * fusefs. Defined in negotiate.c. */
 void negotiate_init(void *userdata, struct fuse_conn_info *conn);
-/* Logs the read mode and any features that are unavailable. It is called once for FUSE_INIT and
- * once when the mount is ready, in either order, and logs only on the second call. Before the mount
- * is ready, the daemon's log still goes to the process that started it, and omits INFO messages.
- * Defined in negotiate.c. */
+/* Logs the read mode and any features that are unavailable. This function is called twice, in
+ * either order: for FUSE_INIT, and when the mount is ready. Only the second call logs, because
+ * until the mount is ready the log goes to the process that started the daemon, and omits INFO
+ * messages. Defined in negotiate.c. */
 void negotiate_log(struct fusefs *fs);
 /* Returns true if the mount should allow shared mappings of files that use direct I/O. Defined in
  * negotiate.c. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Implements the two temporary ZooKeeper connections that a successor daemon makes before it opens
- * the mount's own. The trial connection checks that the new options work. The keep-alive connection
- * keeps the inherited session from expiring while the state is restored. */
+/* Implements two temporary ZooKeeper connections, which a new daemon uses while it takes over a
+ * mount. The trial connection checks that the new options work. The keep-alive connection keeps the
+ * previous daemon's session from expiring while the state is restored. */
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -14,8 +14,9 @@
 #include "fusefs/runtime/runtime.h"
 #include "fusefs/runtime/takeover_check.h"
 
-/* A state smaller than LARGE_STATE_BYTES needs no keep-alive connection. It is restored in a few
- * milliseconds, which is less than the extra connection would take. */
+/* If the saved state is smaller than LARGE_STATE_BYTES, no connection is opened to keep the session
+ * alive during the restore. Such a state is restored in a few milliseconds, which is less than
+ * connecting would take. */
 enum { LARGE_STATE_BYTES = 1 << 20, RENEWAL_WAIT_MS = 1000, RENEWAL_CHECK_MS = 2 };
 
 struct side_session {
@@ -83,8 +84,9 @@ struct question {
 struct trial {
     struct zkc *zkc;
     struct list questions;
-    /* True if the new login is known to differ from the running daemon's. If it is not, a refusal
-     * may also apply to the running daemon, which just has not noticed it yet. */
+    /* True if the new daemon's login is known to differ from the running daemon's login. Otherwise,
+     * a request that the servers refuse may be forbidden to the running daemon as well, without
+     * that daemon having noticed. */
     bool has_other_login;
 };
 
@@ -105,7 +107,7 @@ static struct question *add_question(struct trial *t, int refusal, char *take_me
 
 /* Sends a request that tests whether the login has the given access to the path, without changing
  * anything. This works because a server checks permissions before versions, and rolls back a multi
- * whose last step fails. */
+ * whose last operation fails. */
 static void ask_access(void *arg, enum mount_access access, const char *path)
 {
     enum { WRONG_VERSION = -2 };
@@ -139,8 +141,8 @@ static void ask_access(void *arg, enum mount_access access, const char *path)
     }
 }
 
-/* Frees the trial's probe requests. Returns the message of the first probe that the servers
- * refused, for the caller to free, or NULL. */
+/* Frees the trial connection's probe requests. If the servers refused any probe, returns the
+ * message for the first refusal, which the caller must free. Otherwise returns NULL. */
 static char *take_refusal(struct trial *t)
 {
     char *refusal = NULL;
@@ -213,8 +215,9 @@ void side_session_leave(struct side_session *s)
     if (!s) {
         return;
     }
-    /* Wait until this connection is established. If its request to resume the session were still in
-     * transit, it could take the session away from the mount's own connection. */
+    /* Wait until the temporary connection is established before closing it. Otherwise its request
+     * to resume the session could arrive late, and take the session away from the mount's main
+     * connection. */
     struct zkc_state state;
     int64_t deadline_ms = clock_now_ms() + RENEWAL_WAIT_MS;
     zkc_get_state(s->zkc, &state);

@@ -78,9 +78,9 @@ static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint
     }
 }
 
-/* Runs one step of the core under the lock, and returns the step's sequence number. The time and
- * the session state are read under the lock too, so that a later step never sees older values than
- * an earlier step. */
+/* Calls mount_step under the mount's lock, and returns the sequence number of that call. The time
+ * and the session state are read under the lock too, so that a later call never sees older values
+ * than an earlier call. */
 static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier,
                           struct mount_actions *actions)
 {
@@ -94,7 +94,7 @@ static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_not
 
     uint64_t step = atomic_fetch_add(&fs->steps, 1) + 1;
     bool wakes_notifier = actions->notify_ms < fs->notify_ms;
-    if (is_notifier) { /* wake the other notifier only if this thread may block */
+    if (is_notifier) { /* Wake the other notifier thread only if this notifier may block. */
         wakes_notifier = actions->count > 0 && actions->notify_ms < INT64_MAX;
     }
     fs->notify_ms = actions->notify_ms;

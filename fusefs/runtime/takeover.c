@@ -20,16 +20,17 @@
 #include "fusefs/runtime/takeover_check.h"
 #include "fusefs/runtime/wire_reply.h"
 
-/* LEAVE_STEP_MS limits how long a handover waits for writes in flight, and for a notification that
- * is being delivered. */
+/* LEAVE_STEP_MS limits each wait of a daemon that is handing over its mount. The daemon waits for
+ * writes in flight, and for a notification that is being delivered. */
 enum { LEAVE_STEP_MS = 2000, QUIET_CHECK_MS = 1, STOP_CHECK_MS = 50 };
 
-/* The time that a handover gives the disk cache for its final update. It is shorter than
- * LEAVE_STEP_MS, because system calls on the mount wait in the meantime. */
+/* The time that the disk cache gets for its final update when the mount is handed over to a new
+ * daemon. It is shorter than LEAVE_STEP_MS, because system calls on the mount wait in the
+ * meantime. */
 enum { LAST_PASS_MS = 500 };
 
-/* The maximum number of read-only steps between two journal transactions. This bounds how long one
- * transaction holds the lock. */
+/* The maximum number of read-only calls of mount_step between two journal transactions. This limits
+ * how long one transaction holds the mount's lock. */
 enum { UNSAVED_STEPS_MAX = 4096 };
 
 static __thread struct inflight_source *dispatched;
@@ -163,9 +164,9 @@ void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* Handles a step in which a handover has cancelled an unsent write. The step's first reply would
- * fail the write's FUSE request with EINTR. This function drops that reply, so that the successor
- * runs the request again instead. */
+/* Removes the EINTR reply to a write that was cancelled because the mount is being handed over. The
+ * write was never sent to ZooKeeper, so the next daemon runs its FUSE request again. The reply in
+ * question is the first reply in `actions`. */
 static void leave_withdrawn(struct takeover_io *t, struct mount_actions *actions)
 {
     for (size_t i = 0; i < actions->count; i++) {
@@ -208,8 +209,8 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
             journal_note_freed(j, actions->all[i].number);
         }
     }
-    /* Old records may be discarded only if all replies have been sent, because a successor needs
-     * the records of unsent replies. */
+    /* Old records may be discarded only if all FUSE replies have been sent. The next daemon needs
+     * the records of any unsent replies. */
     bool may_drop = atomic_load(&t->inflight.unsent) == 0;
     bool is_whole = may_drop && journal_wants_whole(j, ev->now.ms);
     bool begins_copy = may_drop && journal_wants_copy(j, mount_inode_count(fs->core));
@@ -250,8 +251,9 @@ static bool may_be_event_helper(pid_t pid)
     return !process_read(pid, "comm", name, sizeof(name)) || strncmp(name, "zkfs-events", 11) == 0;
 }
 
-/* Returns true if pid belongs to the event helper of an earlier daemon. If such a helper's request
- * were handled like an ordinary program's, it would really create, rename or delete a znode. */
+/* Returns true if pid belongs to the event helper of an earlier daemon. The helper's requests only
+ * serve to raise inotify events. If one were handled like an ordinary program's request, it would
+ * really create, rename or delete a znode. */
 static bool is_old_helper(struct fusefs *fs, pid_t pid)
 {
     for (int i = 0; pid != 0 && pid != atomic_load(&fs->helper_pid) && i < JOURNAL_HELPERS; i++) {
@@ -356,7 +358,8 @@ static void wait_briefly(struct fusefs *fs, int ms)
 }
 
 /* Waits until the ZooKeeper session is established, because I/O on a locked file would fail before
- * then. If the session timeout passes first, the mount falls back to any disk cache. */
+ * then. If the session timeout passes first, the mount falls back to its disk cache, if it has
+ * one. */
 static void await_session(struct fusefs *fs)
 {
     int64_t deadline_ms = clock_now_ms() + fs->options.session_timeout_ms;
@@ -372,8 +375,9 @@ static void await_session(struct fusefs *fs)
     }
 }
 
-/* Returns the oldest inherited request that has not been passed to the core yet, and moves it to
- * the end of the list. Returns NULL if there is none, or if another handover has begun. */
+/* Returns the oldest of the previous daemon's FUSE requests that has not been run yet, and moves it
+ * to the end of the list. Returns NULL if there is none, or if this daemon has itself begun to hand
+ * over the mount. */
 static struct inflight_request *next_inherited(struct fusefs *fs)
 {
     struct list *all = &fs->takeover.inflight.all;
@@ -390,8 +394,8 @@ void takeover_replay(struct fusefs *fs)
     await_session(fs);
     pthread_mutex_lock(&fs->lock);
     for (struct inflight_request *q; (q = next_inherited(fs)) != NULL;) {
-        /* Work on a copy of the request, because libfuse and the step may read it after its entry
-         * has been freed. */
+        /* Work on a copy of the request, because libfuse and mount_step may read the request after
+         * q has been freed. */
         struct inflight_source source = { .slot = -1, .saved = q };
         void *copy = xmemdup(q->bytes, inflight_header(q)->len);
         source.header = copy;
@@ -399,7 +403,7 @@ void takeover_replay(struct fusefs *fs)
         run(fs, &source);
         free(copy);
         pthread_mutex_lock(&fs->lock);
-        if (source.saved) { /* the request got a reply without reaching the core */
+        if (source.saved) { /* The request got its reply without reaching mount_step. */
             inflight_remove(&fs->takeover.inflight, source.saved);
         }
     }
@@ -432,14 +436,14 @@ static void wait_while(struct fusefs *fs, bool (*is_busy)(struct fusefs *fs), in
     }
 }
 
-/* The notifier threads are paused while FUSE requests are still being served. Otherwise a notifier
- * could block in the kernel on a request that is left to the successor, and this process could not
- * exit. Creating a file below .zk needs a notifier, so if possible they are paused at a moment when
- * no change is in flight. */
+/* Pauses the notifier threads while this daemon is still serving FUSE requests. Otherwise a
+ * notifier could block in the kernel on a request that is left for the next daemon, and this
+ * process could not exit. Creating a file below .zk needs a notifier. If possible, the notifiers
+ * are therefore paused at a moment when no change is in flight. */
 void fusefs_leave(struct fusefs *fs)
 {
-    /* Let the disk cache record the last deletions and modes while requests are still being served,
-     * because its disk may be slow. */
+    /* Stop the disk cache while FUSE requests are still being served. It has to write the last
+     * deletions and modes, and its disk may be slow. */
     if (!atomic_exchange(&fs->takeover.is_cache_stopped, true)) {
         disk_cache_stop(fs->cache, LAST_PASS_MS);
     }

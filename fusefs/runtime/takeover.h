@@ -3,12 +3,13 @@
 #define FUSEFS_RUNTIME_TAKEOVER_H
 
 /*
- * Lets a new daemon, the successor, take over a mount (docs/dev/takeover.md). This module keeps the
- * journal of the mount's state up to date, and resumes from the journal that a previous daemon
- * left. Each step of the core ends with a journal transaction, which is committed before any of the
- * step's actions is executed. A step that only reads is saved with a later transaction. A planned
- * handover only waits until the mount is quiet, and saves nothing that would not also survive a
- * crash.
+ * Lets a new daemon take over a mount (docs/dev/takeover.md). This module keeps the journal of the
+ * mount's state up to date, and resumes from the journal that a previous daemon left.
+ *
+ * Each call of mount_step ends with a journal transaction, which is committed before any of the
+ * resulting actions is executed. A call that only reads is saved with a later transaction. A
+ * planned handover relies on the same journal as recovery from a crash, and only waits until the
+ * mount is quiet.
  */
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -29,7 +30,9 @@ struct op;
 /* The fields of RECORD_SESSION. */
 struct saved_session {
     clientid_t id;
-    char *members; /* owned; together with `anchors`, it forms a struct zkc_learned */
+    /* The ensemble's member list, which this structure owns. Together with `anchors`, it forms a
+     * struct zkc_learned. */
+    char *members;
     struct zkc_anchors anchors;
 };
 
@@ -39,18 +42,20 @@ struct takeover_io {
     struct inflight inflight;
     struct saved_session session;
     char *settings;         /* owned; see fusefs_setup */
-    unsigned unsaved_steps; /* the number of steps since the last journal transaction */
+    unsigned unsaved_steps; /* calls of mount_step since the last journal transaction */
     bool is_inherited;
-    /* Steps are saved to the journal. In a successor, this is false until the inherited state has
-     * been restored. */
+    /* True if changes of the state are saved to the journal. In a daemon that takes over a mount,
+     * this is false until the inherited state has been restored. */
     bool is_saving;
     bool has_connected;       /* this process has established a ZooKeeper session */
     bool is_notifier_stopped; /* the notifier threads have been paused for a handover */
-    atomic_bool is_leaving; /* a handover has begun, so new requests are saved for the successor */
+    /* The mount is being handed over, so new requests are saved for the next daemon. */
+    atomic_bool is_leaving;
     /* A handover or an unmount, whichever came first, has stopped the disk cache. */
     atomic_bool is_cache_stopped;
-    /* The pids of earlier daemons' event helpers, or 0 in unused entries. Each helper was killed
-     * with its daemon, but its last FUSE request may still arrive. */
+    /* The pids of the event helpers (the processes that raise inotify events) of earlier daemons.
+     * Unused entries are 0. Each helper was killed with its daemon, but its last FUSE request may
+     * still arrive. */
     atomic_int old_helpers[JOURNAL_HELPERS];
 };
 
@@ -77,20 +82,22 @@ void takeover_read_session(const uint8_t *log, size_t len, struct saved_session 
 /* Records pid as the process id of the event helper. Pass 0 if there is no helper. */
 void takeover_set_helper(struct fusefs *fs, pid_t pid);
 
-/* Passes to libfuse the request that a worker has read into the given journal slot. During a
- * handover, it saves most requests for the successor instead. */
+/* Passes a FUSE request to libfuse. `slot` is the journal's request buffer into which a worker has
+ * read the request. While the mount is being handed over, most requests are saved for the next
+ * daemon instead. */
 void takeover_dispatch(struct fusefs *fs, struct fuse_buf *buf, int slot);
 /* Fills in the fields of op that libfuse does not provide, from the raw FUSE request that this
  * thread is dispatching. */
 void takeover_describe(struct op *op);
-/* Commits the effects of a step to the journal. During a handover, it also removes from `actions` a
- * reply that the successor will send instead. The caller must hold the mount's lock. */
+/* Commits the effects of one call of mount_step to the journal. While the mount is being handed
+ * over, it may also remove a reply from `actions`, so that the next daemon runs that request again.
+ * The caller must hold the mount's lock. */
 void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
                         struct mount_actions *actions);
 /* Commits to the journal what the ZooKeeper client has learned about the ensemble. The caller must
  * not hold the mount's lock. */
 void takeover_save_learned(struct fusefs *fs, const struct zkc_learned *learned);
-/* Records that a FUSE reply which a step produced has been written to the kernel. */
+/* Records that a FUSE reply from mount_step has been written to the kernel. */
 void takeover_note_sent(struct fusefs *fs);
 
 #endif

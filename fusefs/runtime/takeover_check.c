@@ -19,9 +19,9 @@
 #include "fusefs/options/options.h"
 #include "fusefs/runtime/journal.h"
 
-/* Returns the inode number of this process's PID namespace, or 0. A successor must be in the same
- * namespace, because the kernel reports callers by their pids in the namespace that created the
- * mount. */
+/* Returns the inode number of this process's PID namespace, or 0. A daemon that takes over a mount
+ * must be in the namespace in which the mount was created. The kernel identifies callers by their
+ * pids in that namespace. */
 static uint64_t find_pid_namespace(void)
 {
     struct stat st;
@@ -154,8 +154,9 @@ static bool agree_on(const char *a, const char *b, const char *word)
     return has_effect(a, word, strlen(word)) == has_effect(b, word, strlen(word));
 }
 
-/* Returns true if the old and new options differ only in ro and noexec, and only in ways that a
- * remount has already applied. `shown` holds the flags that are currently in effect. */
+/* Returns true if a remount explains every difference between the old options (`theirs`) and the
+ * new options (`ours`). They may differ only in ro and noexec, and each new value must already be
+ * in effect. `shown` holds the flags that are currently in effect. */
 static bool was_remounted(const char *theirs, const char *ours, const char *shown)
 {
     return shown && is_equivalent(theirs, ours, "ro,noexec") &&
@@ -379,9 +380,9 @@ static bool has_other_cache_dir(const char *settings, const char *dir)
     return !is_same;
 }
 
-/* Returns the reason why `dir` cannot be the new daemon's cache_dir, for the caller to free, or
- * NULL. A full or failing disk does not prevent a takeover, just as it does not prevent a first
- * mount. */
+/* Checks whether `dir` can be the new daemon's cache_dir. Returns NULL if it can, and otherwise the
+ * reason, which the caller must free. A full or failing disk does not prevent a takeover, just as
+ * it does not prevent a first mount. */
 static char *check_cache_dir(const char *settings, const char *dir)
 {
     char *error = NULL;
@@ -396,8 +397,8 @@ static char *check_cache_dir(const char *settings, const char *dir)
     return NULL;
 }
 
-/* Returns true if RLIMIT_FSIZE leaves enough room for the journal to grow. The successor appends
- * its restored state to the inherited state. */
+/* Returns true if RLIMIT_FSIZE allows the journal to grow as much as a takeover needs. The new
+ * daemon appends a copy of the restored state to the previous daemon's records. */
 static bool fits_file_size_limit(int state_fd, size_t log_bytes)
 {
     enum { GROWTH_BYTES = 4 << 20 };

@@ -6,8 +6,8 @@
 
 #include "fusefs/core/mount.h"
 
-/* Replies to READ are saved up to this size, because a short read may have reached the end of the
- * file or moved a cursor, and then cannot simply be repeated. */
+/* A reply to READ is saved for the next daemon if it has at most this many bytes. Such a small read
+ * may have reached the end of the file or moved a cursor, so it cannot simply be repeated. */
 enum { READ_BYTES_MAX = 512 };
 
 static struct fuse_attr encode_attr(const struct stat *st)
@@ -70,8 +70,8 @@ bool wire_reply_encode(const struct action *m, uint32_t opcode, struct wire_repl
         out->room.write = (struct fuse_write_out){ .size = (uint32_t)m->number };
         return set_body(out, &out->room, sizeof(out->room.write));
     case ACTION_REPLY_BYTES:
-        /* Directory listings must be saved, because READDIRPLUS increments the lookup count of each
-         * entry. */
+        /* Replies with directory entries must be saved for the next daemon, because READDIRPLUS
+         * increments the lookup count of each entry. */
         return (opcode == FUSE_READDIRPLUS || opcode == FUSE_READDIR ||
                 (opcode == FUSE_READ && m->number <= READ_BYTES_MAX)) &&
                set_body(out, m->text, m->number);
@@ -89,9 +89,9 @@ int wire_reply_send(int fd, uint64_t unique, int error, const void *body, size_t
     return writev(fd, parts, len > 0 ? 2 : 1) < 0 ? -errno : 0;
 }
 
-/* Probes the kernel by replying EAGAIN to the request's FUSE_INTERRUPT. The kernel looks up the
- * original request to handle that reply, and returns EINVAL if the request exists but was never
- * interrupted. */
+/* Finds out whether the kernel still has the request, by sending an EAGAIN reply to a
+ * FUSE_INTERRUPT for it. The kernel looks up the original request to handle that reply. It returns
+ * EINVAL if the request exists but was never interrupted. */
 bool wire_reply_is_awaited(int fd, uint64_t unique)
 {
     int err = wire_reply_send(fd, unique | 1, EAGAIN, NULL, 0);

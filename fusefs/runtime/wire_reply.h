@@ -2,8 +2,8 @@
 #ifndef FUSEFS_RUNTIME_WIRE_REPLY_H
 #define FUSEFS_RUNTIME_WIRE_REPLY_H
 
-/* Encodes and sends FUSE replies in the kernel's wire format. A successor daemon needs this to
- * reply to requests that its own libfuse has never seen. */
+/* Encodes and sends FUSE replies in the kernel's wire format. A daemon that takes over a mount
+ * needs this to reply to requests that its own libfuse has never seen. */
 #include <linux/fuse.h>
 #include <stdbool.h>
 #include <stddef.h>

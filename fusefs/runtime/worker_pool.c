@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fusefs/runtime/worker_pool.h"
 
-/* After a backlog, no worker is parked for this many requests, because another backlog is likely
- * and unparking takes time. */
+/* After requests have queued up, no worker is put to sleep (parked) during the next LINGER
+ * requests. Another backlog is likely, and waking a worker takes time. */
 enum { LINGER = 32 };
 
 static __thread bool is_worker;

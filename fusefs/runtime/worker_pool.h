@@ -4,14 +4,12 @@
 
 /*
  * Decides which FUSE worker threads are active. Workers that wait for a request are woken in
- * rotation, so with several of them, each request would run on a thread with cold CPU caches. A
- * single worker therefore serves all requests for as long as it keeps up, and the other workers are
- * parked (asleep until they are needed).
+ * rotation. With several of them, each request would therefore run on a thread with cold CPU
+ * caches. To avoid that, a single worker serves all requests for as long as it keeps up. The other
+ * workers are parked, which means that they sleep until they are needed.
  *
- *             requests queue up, or the last active worker blocks
- *   parked ------------------------------------------------------> active <-------> blocking
- *          <------------------------------------------------------
- *             the worker is idle, and another waits for a request
+ * A parked worker becomes active when requests queue up, or when the last active worker blocks. An
+ * active worker is parked when it is idle and another worker is already waiting for a request.
  */
 #include <pthread.h>
 #include <semaphore.h>

@@ -57,8 +57,8 @@ char *lock_queue_path(const struct core *core, const struct inode *inode)
 /* ---- acquire --------------------------------------------------------------------------------- */
 
 /* Gives the lock a GUID that no other lock has, on this or any other mount. The lock's id is mixed
- * into the middle bytes, because lock_name_guid changes the first byte and lock_name_next_guid uses
- * the last four as a counter. */
+ * into the middle bytes of the GUID. The other bytes are in use: lock_name_guid changes the first
+ * byte, and lock_name_next_guid counts in the last four. */
 static void make_guid(const struct lock_table *t, struct lock *l)
 {
     uint8_t unique[LOCK_SECRET_BYTES];
@@ -101,9 +101,9 @@ static void on_given_up(struct request *r)
     lock_take_plain(list_entry(r, struct lock, requester), LOCK_ON_LEAVE);
 }
 
-/* Releases a lock that the same process holds in l's queue through a file that has since been
- * renamed. A lock stays with the old name after a rename, so a process that rotates a file and then
- * locks the new file would otherwise wait for itself. */
+/* Releases the lock that l's process still holds under the same file name, if the file that had
+ * this name has since been renamed. A lock stays with the old name after a rename. Without this
+ * release, a process that rotates a file and then locks the new file would wait for itself. */
 static void leave_renamed(const struct lock *l)
 {
     list_for_each (i, &l->core->locks->all) {
@@ -117,9 +117,10 @@ static void leave_renamed(const struct lock *l)
     }
 }
 
-/* Creates a new lock and enters it in the queue. held is the owner's shared lock that is being
- * upgraded, or NULL. With flock(2), the shared lock is released first, so that two upgrading
- * processes do not wait for each other. With fcntl(2), it is kept until the new lock is granted. */
+/* Creates a new lock and adds it to the lock queue. If the request is an upgrade, `held` is the
+ * owner's shared lock; otherwise it is NULL. flock(2) releases the shared lock first, so that two
+ * upgrading processes do not wait for each other. fcntl(2) keeps the shared lock until the new lock
+ * is granted. */
 static void contend(struct request *r, const struct lock_spec *spec, struct lock *held)
 {
     struct lock *l = lock_new(r->core, spec);
@@ -136,8 +137,8 @@ static void contend(struct request *r, const struct lock_spec *spec, struct lock
         l->sm.holds_shared = true;
         memcpy(l->sm.guid, held->sm.guid, sizeof(l->sm.guid));
     }
-    /* REQUEST_READS lets the request be interrupted, which is safe because the lock is then
-     * released. */
+    /* REQUEST_READS allows a signal to interrupt the lock request. That is safe, because
+     * on_given_up then removes the lock from its queue. */
     request_keep_at(r, &l->requester, REQUEST_READS);
     l->requester.on_given_up = on_given_up;
     lock_take_plain(l, LOCK_ON_ASKED);
@@ -168,8 +169,8 @@ void lock_release(struct request *r, const struct lock_spec *spec)
         return;
     }
     request_keep_at(r, &l->requester, REQUEST_STANDS);
-    /* The unlock event results in LOCK_ACTION_COMMIT, which commit_before then performs for this
-     * handle. */
+    /* LOCK_ON_UNLOCK makes the state machine request LOCK_ACTION_COMMIT. commit_before executes
+     * that action by saving this handle's buffered data to ZooKeeper. */
     lock_take_plain(l, LOCK_ON_UNLOCK);
     commit_before(spec->handle, NULL, lock_on_committed, l);
 }

@@ -68,12 +68,12 @@ void lock_local_hand_over(const struct lock *l)
     list_for_each (i, &l->core->locks->all) {
         struct lock *other = list_entry(i, struct lock, link);
         if (other->owner == l->owner && shares_queue(other, l)) {
-            /* A lock can be granted despite earlier entries of the same owner, so l may not be
-             * first in the queue. */
+            /* The same owner has another lock in this queue. An owner does not wait for its own
+             * entries, so l may have been granted without being first in the queue. */
             return;
         }
-        /* The waiter has successfully read l's last entry, which proves that both locks are in the
-         * same incarnation of the queue znode. */
+        /* Accept only a waiter that has successfully read l's last entry. That read proves that the
+         * queue znode was not deleted and recreated between the two locks. */
         bool waits = other->sm.phase == LOCK_WAITING && other->sm.calls == 0 &&
                      other->sm.predecessor && strcmp(other->sm.predecessor, last) == 0;
         next = waits && precedes(l, other) ? other : next;

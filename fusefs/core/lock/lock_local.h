@@ -7,9 +7,9 @@
  * the lock directory.
  *
  * A waiter normally lists the queue when it joins and again when it wakes up, so n waiters transfer
- * n * n names. Neither listing is needed if an exclusive lock of this mount has the preceding
- * sequence number. No entry can come between the two locks, and no entry precedes a lock that is
- * held.
+ * n * n names. Both listings can be skipped if the preceding sequence number belongs to an
+ * exclusive lock of this mount. No entry can come between the two locks. Once the earlier lock is
+ * held, there is no entry ahead of it either.
  */
 #include <stdbool.h>
 

@@ -3,19 +3,18 @@
 #define FUSEFS_CORE_LOCK_LOCKERS_H
 
 /*
- * Records which threads have taken a lock, and decides whether that makes their reads switch to the
+ * Records which threads have taken a lock, and decides whether their reads must switch to the
  * latest version of a file.
  *
- * A pass, which is a series of reads from the start of a file to its end, normally sees a single
- * version (pass.h). A thread that has taken a lock must read what the previous holder stored, even
- * through a descriptor that is in the middle of a pass. But a shell must not read a mix of two
- * versions of its script because its child has taken a lock. The reads look the same in both cases,
- * so the kind of lock decides which version is returned:
+ * A program that reads a file from start to end normally sees a single version (pass.h). A thread
+ * that has taken a lock must read what the previous holder stored, even through a descriptor that
+ * is partway through the file. But a shell must not read a mix of two versions of its script
+ * because its child has taken a lock. The reads look the same in both cases, so the kind of lock
+ * decides.
  *
- *                                   after a seek   in a sequential read
- *      LOCKER_LOCK                  latest         latest
- *      LOCKER_CLAIM, LOCKER_OPENER  latest         latest if the bytes before the offset are
- *                                                  unchanged; otherwise the pass's version
+ * After LOCKER_LOCK, a read always gets the latest version. After LOCKER_CLAIM or LOCKER_OPENER, a
+ * read that follows a seek gets the latest version too. A sequential read gets it only if the bytes
+ * before the offset are unchanged, and otherwise stays on the old version.
  *
  * A thread is remembered at least until it exits.
  */
@@ -30,16 +29,17 @@
 struct core;
 struct handle;
 
-/* Once this many threads are recorded, each new thread triggers a check of whether two of the
- * recorded threads are still alive. */
+/* Once this many threads are recorded, adding a thread also checks whether two of the recorded
+ * threads have exited. */
 enum { LOCKERS_UNCHECKED_MAX = 256 };
 
-/* The order of these values is part of the state that is saved for a successor daemon. */
+/* Do not reorder these values. They are saved in the state from which the next daemon takes over
+ * the mount. */
 enum locker_kind {
-    /* The thread locked a file with flock(2) or fcntl(2), or another thread of its process locked a
-     * file that this thread had opened. */
+    /* The thread locked a file with flock(2) or fcntl(2). This value is also used if the thread
+     * opened a file, and another thread of the same process locked it. */
     LOCKER_LOCK,
-    /* The thread made a directory or created a file exclusively, which only a few programs intend
+    /* The thread created a directory, or created a file exclusively. Only a few programs mean this
      * as a lock. */
     LOCKER_CLAIM,
     /* Another process, such as flock(1), locked a file that this thread had opened. */
@@ -55,15 +55,15 @@ struct locker {
     uint64_t last[LOCKER_KIND_COUNT];
 };
 
-/* Returns the id of the locker's record in the state that is saved for a successor daemon. Such ids
- * must not be 0, so this is the thread id plus one. */
+/* Returns the id under which the locker is saved for the next daemon. A record's id must not be 0,
+ * so the result is the thread id plus one. */
 static inline uint64_t locker_id(const struct locker *locker)
 {
     return locker->by_thread.hash + 1;
 }
 
 struct lockers {
-    uint64_t count; /* the number of locks taken so far, used as their serial number */
+    uint64_t count; /* the number of locks taken so far; the source of serial numbers */
     struct htable by_thread;
     struct list all; /* every struct locker, starting with the least recently checked */
 };
@@ -92,8 +92,8 @@ struct locker_read {
  * caller must then make sure that the latest version is cached. */
 bool lockers_may_end_pass(const struct handle *h, struct locker_read read);
 
-/* If a lock requires this read to see the latest version of the file, ends the handle's pass (its
- * series of reads from one version) and returns true. */
+/* Checks whether a lock requires this read to see the latest version of the file. If so, releases
+ * the handle from the version that it has been reading, and returns true. */
 bool lockers_end_pass(struct handle *h, struct locker_read read);
 
 #endif

@@ -33,9 +33,9 @@ static void visit_free(struct visit *v)
     free(v);
 }
 
-/* Deletes a queue that has no children and null data, which is how a mount creates it. kazoo
- * creates its queues with zero-length data. They must stay, because kazoo fails if a queue
- * disappears between two uses of a lock. */
+/* Deletes a lock queue if it has no children and its data is null. A mount creates its queues with
+ * null data, whereas kazoo uses zero-length data. kazoo's queues must not be deleted, because kazoo
+ * fails if a queue disappears between two uses of a lock. */
 static void on_queue_read(void *arg, const struct zkc_result *result)
 {
     struct visit *v = arg;

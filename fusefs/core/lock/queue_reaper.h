@@ -4,9 +4,9 @@
 
 /*
  * Deletes the empty queue znodes that file locks leave behind. Normally the last lock in a queue
- * deletes the queue. If that lock's host has crashed, the server deletes the queue, because it is a
- * container znode. ZooKeeper 3.4 has no containers, so with that version a lock that ends also
- * deletes the other empty queues in its directory, at most once a minute.
+ * deletes the queue. If that lock's host has crashed, the server deletes the queue, which is a
+ * container znode. ZooKeeper 3.4 has no containers. With that version, the mount searches a queue's
+ * directory for other empty queues when a lock ends, at most once a minute.
  */
 #include <stdint.h>
 
@@ -25,8 +25,9 @@ struct queue_reaper {
 
 /* Deletes the lock queue at this path if it is empty and was created by a zkfs mount. */
 void queue_reaper_delete(struct core *core, const char *queue);
-/* Deletes the empty lock queues in the directory that contains queue. Does nothing unless the mount
- * has connected to ZooKeeper 3.4, which does not delete them itself. */
+/* Deletes the empty lock queues in the directory that contains `queue`. This is done only if the
+ * mount has connected to a ZooKeeper 3.4 server, because later versions delete empty queues
+ * themselves. */
 void queue_reaper_search(struct core *core, const char *queue);
 
 #endif

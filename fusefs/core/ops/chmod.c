@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Implements chmod and chown for the mount option posix, and the implicit chmod by which a write
- * clears the set-uid and set-gid bits.
+ * Implements chmod and chown for mounts with `-o posix`. It also clears a file's set-uid and
+ * set-gid bits when the file is written.
  *
- *      store buffered data, if necessary --> getACL, setACL --> trigger a watch
- *          --> restart the SETATTR for its other attributes
+ * A chmod first stores any buffered data, if necessary. It then updates the ACL with getACL and
+ * setACL, and notifies the other mounts. Finally it restarts the SETATTR request, which may have
+ * other attributes to set.
  *
- * A setACL triggers no watch, so the mount makes a second write to notify the other mounts. That
- * write triggers the watch that other clients are least likely to have set. For a file this is the
- * child watch, which leaves the file's version and mtime unchanged, and for a directory it is the
- * data watch. If no server is available, the system call returns, and the mount retries the second
- * write until a server is back.
+ * A setACL triggers no watch, so the notification is a second write. That write triggers the watch
+ * that other clients are least likely to have set. For a file this is the child watch, so the
+ * file's version and mtime do not change. For a directory it is the data watch. If no server is
+ * available, the system call returns, and the mount retries the second write until a server is
+ * back.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -46,8 +47,8 @@ struct chmod {
     struct deferred_op *deferred; /* owned; NULL once the request is replied to or restarted */
     struct inode *inode;          /* holds a reference */
     struct metadata wanted;       /* the metadata to store, computed from the last getACL */
-    /* True if this chmod clears the set-uid and set-gid bits before a write, which the request
-     * still has to perform. */
+    /* True if this chmod only clears the set-uid and set-gid bits on behalf of a write. The write
+     * itself is performed afterwards. */
     bool is_for_write;
     bool has_changed; /* a setACL was sent */
     int tries;
@@ -117,9 +118,9 @@ static bool needs_server(int rc)
            rc == ZNOTREADONLY;
 }
 
-/* Handles the result of the write that notifies other mounts of a chmod. A failure does not fail
- * the chmod: the new mode and owner are already stored, and another mount reads them when it next
- * reads new data of the file. */
+/* Handles the result of the write that notifies other mounts of a chmod. The chmod succeeds even if
+ * this write fails, because the new mode and owner are already stored. Another mount then sees them
+ * the next time that it fetches new data for the file. */
 static void on_notified(void *arg, int rc)
 {
     struct chmod *c = arg;
@@ -236,10 +237,10 @@ static void on_stored(void *arg, int err)
     notify_mounts(c);
 }
 
-/* Returns true if the file should keep implicit search (x) permission, in case it later becomes a
- * directory. A znode that another client created is shown as a file while it has no children, such
- * as a service without instances. A user who changes only the owner of such a znode, or the mode of
- * an empty one, does not intend to make the future directory unsearchable. */
+/* Returns true if the file should keep an implicit search (x) permission, in case it later becomes
+ * a directory. Another client's znode, such as a service without instances, is shown as a file
+ * while it has no children. A user may change the owner of such a file, or its mode if it is empty.
+ * That user does not intend to make the future directory unsearchable. */
 static bool may_be_parent(const struct metadata *stored, const struct op *op,
                           const struct Stat *stat)
 {
@@ -297,9 +298,9 @@ static bool is_overwriting(const struct handle *h)
     return h->draft.is_dirty && h->draft.base != DRAFT_APPENDS;
 }
 
-/* Starts the chmod or chown. If the change may let more users read the file while a writer is
- * overwriting it, the writer's buffer is stored first. Otherwise the old contents would become
- * readable under the new mode. */
+/* Starts the chmod or chown. If a writer is overwriting the file and the change may let more users
+ * read it, the writer's buffered data is stored first. Otherwise those users could read the old
+ * contents. */
 static void store_bytes_first(struct chmod *c)
 {
     const struct metadata old = posix_shown(c->core, c->inode);
@@ -338,7 +339,8 @@ bool chmod_defers(struct request *r, const struct op *op, struct inode *inode)
     }
     struct deferred_op *deferred = deferred_op_new(r, op, REQUEST_CHANGES);
     if (deferred && has_unlink) {
-        /* Flushing the deferred unlinks also stores this file. */
+        /* This in-memory file is the copy of a znode whose unlink was deferred. Flushing the
+         * deferred unlinks stores the copy too. */
         deferred_unlink_flush(core, "/", on_unlinks_flushed, deferred);
     } else if (deferred) {
         struct chmod *c = xmalloc(sizeof(*c));
@@ -364,8 +366,9 @@ static bool changes_bytes(const struct op *op)
     }
 }
 
-/* The setACL is deliberately not tied to the FUSE request. If it were, a daemon that takes over the
- * mount would conclude that the write itself had already begun. */
+/* The setACL that clears the set-uid and set-gid bits is deliberately not tied to the FUSE request.
+ * Otherwise, a new daemon that takes over the mount would mistake the setACL for the start of the
+ * write itself. */
 bool chmod_defers_write(struct request *r, const struct op *op)
 {
     struct core *core = r->core;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When the mount removes a znode with a restrictive ACL, it remembers that ACL for the next znode
  * of the same name (file/former_acl.h). This file decides whether the remembered ACL applies to the
- * process that creates the name. */
+ * process that creates the new znode. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -39,9 +39,9 @@ static void note_memfile(const struct request *r, uint64_t ino, const char *name
     }
 }
 
-/* When an editor creates a swap file, reads and remembers the ACL of the file being edited. The
- * swap file is stored only when the editor exits, and another host may have removed the edited file
- * by then. */
+/* When an editor creates a swap file, reads and remembers the ACL of the file being edited. The ACL
+ * is read now because the swap file is stored only when the editor exits. By then, another host may
+ * have removed the edited file. */
 static void note_edited(const struct request *r, const struct op *op)
 {
     struct core *core = r->core;
@@ -74,8 +74,8 @@ static bool is_other_process(struct request *r, const struct op *op, pid_t remov
                         deferred_op_query_kind(r, op, PROC_QUERY_PROCESS, &process))) {
         return false;
     }
-    /* If the caller is visible in /proc but the removing thread is not, that thread has exited, and
-     * the caller counts as another process. */
+    /* If /proc shows the caller but not the thread that removed the file, the removing thread has
+     * exited. The caller then counts as another process. */
     *is_other = process != 0 && is_same != true;
     return true;
 }

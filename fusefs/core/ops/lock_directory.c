@@ -53,8 +53,8 @@ static void end_unlock(void *arg)
     free(u);
 }
 
-/* Stores all buffered appends before a directory is removed, as releasing a lock does. Any
- * directory may be in use as a lock. */
+/* Stores all buffered appends before a directory is removed. Releasing a lock requires this, and a
+ * program may be using any directory as a lock. */
 static void store_lines(struct unlock *u)
 {
     if (u->r->core->session.is_connected && u->rc == ZOK) {
@@ -64,9 +64,10 @@ static void store_lines(struct unlock *u)
     }
 }
 
-/* Returns the handle in which the thread that removes the lock directory has unstored changes to
- * the locked file, or NULL. SQLite keeps its database open, and does not always call fsync after
- * its last write. Two callers with unknown thread ids are treated as the same thread. */
+/* Returns a handle of the locked file that has unstored changes from the thread that is removing
+ * the lock directory, or NULL. Such a handle can exist because SQLite keeps its database open, and
+ * does not always call fsync after its last write. Two callers with unknown thread ids are treated
+ * as the same thread. */
 static struct handle *find_locked_writer(const struct unlock *u)
 {
     const struct inode *file = find_file(u->r->core, u->path);
@@ -82,11 +83,11 @@ static struct handle *find_locked_writer(const struct unlock *u)
     return NULL;
 }
 
-/* Marks a handle whose changes cannot be stored as failed, as if it had lost a lock. Otherwise
- * SQLite with synchronous=off would keep committing changes that are never stored, and would write
- * a journal for that outdated version. The next lock holder would replay the journal over the
- * current database. A handle that only appends is spared, because appends depend on no version and
- * are retried. */
+/* Marks a handle as failed, as if it had lost a lock, because its changes cannot be stored.
+ * Otherwise SQLite with synchronous=off would keep committing changes that are never stored. It
+ * would also write a journal for its outdated version, which the next lock holder would replay over
+ * the current database. A handle that only appends is not marked, because appends do not depend on
+ * a version and are retried. */
 static void fail_writer(struct handle *h)
 {
     if (h->draft.base != DRAFT_APPENDS) {

@@ -55,8 +55,8 @@ static void make_file(struct request *r, const struct op *op, struct inode *dir,
     }
 }
 
-/* Creates a symbolic link, FIFO, socket or device node. Its znode is always created at once, even
- * if its name matches that of a scratch file. */
+/* Creates a symbolic link, FIFO, socket or device node. The znode is always created at once, even
+ * if the name matches the mount option scratch=. */
 static void make_special(struct request *r, const struct op *op)
 {
     if (!r->core->options->posix) {
@@ -92,15 +92,15 @@ void ops_mknod(struct request *r, const struct op *op)
 void ops_create(struct request *r, const struct op *op)
 {
     if (r->core->session.refuses_metadata) {
-        /* Fail now, because a deferred create would fail only at close, and shells ignore errors
-         * from close. */
+        /* Fail the open now. Otherwise the znode's creation would be deferred and would fail only
+         * at close, and shells ignore errors from close. */
         reply_err(r, EINVAL);
         return;
     }
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
     struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
-    /* If reading the parent's ACL fails, the result is ignored. The create is then sent at once,
-     * and reports its own error. */
+    /* An error from reading the parent's ACL is ignored here. The znode is then created at once,
+     * and that request reports its own error. */
     int rc = ZOK;
     if (parent &&
         deferred_create_needs_acl(r->core, parent, create_acl_open_flags(r->core, parent, op)) &&

@@ -62,7 +62,7 @@ static void on_fetched(void *arg, int rc)
 }
 
 /* Continues a lookup after a read from the disk cache. If the disk cache lacks the information, the
- * lookup proceeds without it, as it does in an outage without a disk cache. */
+ * lookup proceeds without it. A mount without a disk cache does the same during an outage. */
 static void on_fetched_from_disk(void *arg, int rc)
 {
     on_fetched(arg, rc == ZKC_OFFLINE ? ZOK : rc);
@@ -105,12 +105,16 @@ static void on_passer_seen(void *arg, const struct proc_query *p)
     }
 }
 
-/* Decides whether to arm the directory that the lookup has found, that is, to watch each of its
- * entries. inotify_add_watch reaches the daemon only as a lookup, so a lookup normally arms the
- * directory. The first few lookups are exempt if their system call cannot add a watch, and so are
- * such lookups while the directory has a recent summary (dir_summary.h). A small directory that was
- * exempted is armed together with the next lookup inside it, so resolving a path costs one round
- * trip per level. */
+/*
+ * Decides whether to set ZooKeeper watches on all entries of the directory that the lookup has
+ * found. A lookup normally sets them, because inotify_add_watch reaches the daemon only as a
+ * lookup.
+ *
+ * The watches can be skipped if the caller's system call cannot add an inotify watch. This is done
+ * for the directory's first few lookups, and while it has a recent summary (dir_summary.h). A small
+ * directory then gets its watches together with the next lookup inside it, so resolving a path
+ * costs one round trip per level.
+ */
 static void prepare_child(struct lookup *l)
 {
     struct core *core = l->r.core;
@@ -142,9 +146,9 @@ static void end_absent(struct lookup *l, bool is_told)
     lookup_free(l);
 }
 
-/* Returns true if the lookup needs the inode's mode, because the mode is about to be used for a
- * permission check. Otherwise the mode is fetched only when a program requests it, since opening a
- * file does not need it. */
+/* Returns true if the lookup must fetch the inode's mode, because a permission check is about to
+ * use it. Otherwise the mode is not fetched until a program requests it. Merely opening a file does
+ * not need the mode. */
 static bool needs_mode(const struct core *core, const struct inode *inode)
 {
     return inode->kind != INODE_FILE || core->options->default_permissions ||

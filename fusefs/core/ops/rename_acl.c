@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Decides which ACL the target of a rename gets. A rename onto an existing file normally uses
- * setData, which keeps the target's znode together with its ACL, metadata and watchers. If that
- * would expose the source's data or change its mode, the rename's multi deletes the target and
- * creates it again instead.
+ * setData, which keeps the target's znode together with its ACL, metadata and watchers. Sometimes
+ * keeping the znode would expose the source's data or change its mode. The rename then deletes the
+ * target and creates it again, in one multi request.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -28,18 +28,18 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* Returns true if data that is protected by `acl` would be exposed in a znode with the ACL
- * `target`. A plain copy of a file has no ACL or the default ACL, and can take whatever ACL the
- * target has. */
+/* Returns true if moving data from a znode with the ACL `acl` into a znode with the ACL `target`
+ * would expose the data. The result is false if `acl` is empty or is the default ACL, as for a
+ * plain copy of a file. */
 static bool would_expose(const struct core *core, const struct ACL_vector *acl,
                          const struct ACL_vector *target)
 {
     return perms_protect(core, acl) && !perms_are_within(target, acl);
 }
 
-/* Returns true if the target must take over the permissions in the source's ACL. An ACL that was
- * set explicitly on a scratch file applies even if it is more permissive than the target's, because
- * rsync -X restores ACLs that way. */
+/* Returns true if the rename's target must take over the permissions in the source's ACL. If a
+ * program has explicitly set an ACL on an in-memory temporary file, that ACL applies even if it is
+ * more permissive than the target's. rsync -X restores ACLs that way. */
 static bool moves_grants(const struct rename *n)
 {
     if (n->from_scratch && memfile_has_own_acl(n->from->memfile)) {
@@ -49,9 +49,10 @@ static bool moves_grants(const struct rename *n)
     return would_expose(n->r.core, &n->from_acl, &n->to_acl);
 }
 
-/* Returns true if the target's znode must be created again to carry the source's mode and owner. A
- * file that is not world-readable always gets a new znode. The target's mode may have changed since
- * it was read, and descriptors that were opened under an earlier mode would see the new data. */
+/* Returns true if the rename must recreate the target's znode to give it the source's mode and
+ * owner. A source that is not world-readable gets a new znode even if the modes match, unless the
+ * server has masked the target's ACL. The reason is that the target's mode may have changed since
+ * it was read. Descriptors that were opened under an earlier mode would then see the new data. */
 static bool moves_metadata(const struct core *core, const struct ACL_vector *source,
                            const struct ACL_vector *target)
 {
@@ -80,8 +81,8 @@ static int plan_overwrite(const struct core *core, const struct ACL_vector *sour
     return *replaces ? -acl_combine(grants, keeps_metadata ? target : source, out) : 0;
 }
 
-/* Sets from_acl to the ACL that the scratch file's znode would get, or leaves it empty if that is
- * the default ACL. Returns 0 or ENOMEM. */
+/* Sets n->from_acl to the ACL that the rename's in-memory source would get as a znode. Leaves
+ * n->from_acl empty if that is the default ACL. Returns 0 or ENOMEM. */
 static int take_scratch_acl(struct rename *n)
 {
     const struct ACL_vector *acl = &n->from->memfile->acl;
@@ -122,7 +123,7 @@ int rename_plan_acls(struct rename *n)
         return plan_create(n);
     }
     if (n->is_dir) {
-        /* Remember the target's ACL, because the multi deletes the target. */
+        /* Remember the target's ACL, because the rename deletes the target's znode. */
         former_acl_note(core, n->to->path, &n->to_acl, n->r.thread);
         return 0;
     }
@@ -148,10 +149,10 @@ static char *new_path(const struct rename *n, const struct subtree_node *node)
     return xasprintf("%s%s", n->to->path, node->path + strlen(n->tree->nodes[0]->path));
 }
 
-/* Gives a moved znode the ACL that is remembered for its new path (former_acl.h), if that ACL
- * applies to the caller. Returns 0 or an errno. create_acl.c has checked this only for the rename's
- * target itself. For paths below the target, the caller's thread id is compared with that of the
- * thread that removed the path. */
+/* If an ACL is remembered for a moved znode's new path (former_acl.h) and applies to the caller,
+ * gives the znode that ACL. Returns 0 or an errno. For the rename's target itself, create_acl.c has
+ * already checked that the ACL applies. For a path below the target, the ACL applies if the calling
+ * thread removed that path, or if either thread is unknown. */
 static int apply_former_acl(struct rename *n, struct subtree_node *node)
 {
     struct core *core = n->r.core;

@@ -65,9 +65,10 @@ static void on_invalidation_timeout(void *arg, bool is_due)
 }
 
 /* Invalidates the kernel's entry for a file that has become a directory, and then replies. The
- * reply has to wait, because while the kernel caches the old entry, it fails a mkdir below that
- * path with ENOTDIR. The invalidation needs the parent directory's lock, whose holder may be
- * waiting for the caller's inode lock. The timer breaks that deadlock. */
+ * reply has to wait, because the old entry would make the kernel fail a mkdir below that path with
+ * ENOTDIR. The wait can deadlock: the invalidation needs the parent directory's lock, and the
+ * holder of that lock may be waiting for the caller's inode lock. A timer therefore limits the
+ * wait. */
 static void invalidate_then_end(struct turn *t, struct inode *file)
 {
     enum { INVALIDATION_TIMEOUT_MS = 1000 };

@@ -40,14 +40,14 @@ void xattr_room_get(struct request *r, const struct op *op);
 
 /*
  * Turns the inode's znode into a directory (INODE_DIR) or a file (INODE_FILE), and replies. An
- * empty znode gets null data for a directory or empty data for a file, so every mount sees the
- * change. A znode with data keeps its data, and changes its kind only on this mount. The inode is
- * replaced, which raises inotify events. Defined in set_kind.c.
+ * empty znode gets null data to become a directory, or zero-length data to become a file, so every
+ * mount sees the change. A znode with data keeps its data, and changes its kind only on this mount.
+ * The inode is replaced, which raises inotify events. Defined in set_kind.c.
  *
  * The request fails with EPERM if access_check_owner refuses the caller (access.h), and with
- * ENOTEMPTY if the znode has children. It fails with EBUSY for the root, or if a path that matches
- * the option `dirs` is to become a file. It fails with ENOTDIR if an ephemeral znode with data is
- * to become a directory.
+ * ENOTEMPTY if the znode has children. It fails with EBUSY for the root, and for turning a path
+ * that matches dirs= into a file. It fails with ENOTDIR for turning an ephemeral znode with data
+ * into a directory.
  */
 void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind);
 

@@ -141,8 +141,8 @@ static void on_sync_committed(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Handles a getxattr of user.zk.sync. It replies once the mount shows every change that the
- * ensemble had committed before the call, which is also what acquiring a lock guarantees. */
+/* Handles a getxattr of user.zk.sync. The reply is sent once the mount shows every change that
+ * ZooKeeper had committed before the call. Acquiring a lock gives the same guarantee. */
 static void get_sync(struct request *r, const struct op *op)
 {
     if (r->core->phase != CORE_SERVING) {
@@ -182,8 +182,8 @@ static void get_quiet(struct request *r, const struct op *op)
     }
 }
 
-/* Handles a setxattr of user.zk.quiet. The mark is local to this mount, so setting it needs neither
- * a server nor any ZooKeeper permission. */
+/* Handles a setxattr of user.zk.quiet on a directory. The attribute is kept only in this mount, so
+ * setting it needs neither a server nor any ZooKeeper permission. */
 static void set_quiet(struct request *r, const struct op *op)
 {
     bool is_one = op->size == 1 && *(const char *)op->bytes == '1';

@@ -21,16 +21,16 @@
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
 
-/* How long the mount assumes that quotas are enforced after a write was refused for exceeding one.
- * Only such a refusal shows that the servers have enforceQuota set, and a server restart can change
- * the setting. */
+/* After a write has been refused for exceeding a quota, the mount assumes for this long that the
+ * servers enforce quotas. A refusal is the only evidence that enforceQuota is set, and a server
+ * restart can change that setting. */
 enum { ENFORCED_FOR_MS = 60000 };
 
 struct room {
     struct request r;
     size_t size;
-    /* The owned path of the directory on the server, including the chroot. Its last component is
-     * removed each time that the path turns out to have no quota. */
+    /* The directory's path on the server, including the chroot. While the search finds no quota,
+     * the path is shortened to its parent. This structure owns the string. */
     char *path;
     int pending; /* the number of reads of quota limits in flight */
     int rc;      /* the result of reading the nearest quota; ZNONODE until one is found */
