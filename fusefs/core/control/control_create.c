@@ -45,8 +45,8 @@ struct inode_made *control_need_state(struct inode *inode)
 
 struct gone {
     struct core *core;
-    /* Referenced, so that the inode is saved for a takeover and the next daemon can finish the
-     * delete. */
+    /* The znode's inode. Holding a reference keeps the inode in the saved state, so that a daemon
+     * that takes over the mount can finish the delete. */
     struct inode *node;
     char *path;    /* owned */
     int64_t czxid; /* the czxid of the znode to delete, or 0 if unknown */
@@ -100,8 +100,9 @@ static void on_checked(void *arg, const struct zkc_result *result)
     struct gone *g = arg;
     bool is_ours = result->rc == ZOK && result->stat->ephemeralOwner == g->session_id &&
                    (g->czxid == 0 || result->stat->czxid == g->czxid);
-    /* The option acl= does not let this mount read its own znode. Delete the znode without checking
-     * it, because it would otherwise stay for as long as the mount runs. */
+    /* The ACL from the option acl= does not let this mount read its own znode, so the owner cannot
+     * be checked. Delete the znode anyway, because it would otherwise stay for as long as the mount
+     * runs. */
     if (result->rc == ZNOAUTH && g->czxid != 0 && g->session_id == g->core->session.id &&
         !control_is_held(g->core, g->path)) {
         zk_request_delete(g->core, g->path, -1, NULL, on_deleted, g);
@@ -142,8 +143,8 @@ static bool control_is_held(struct core *core, const char *path)
 
 struct sweep {
     struct core *core;
-    /* Referenced, so that the inode is saved for a takeover and the next daemon can finish the
-     * search. */
+    /* The directory that is being searched. Holding a reference keeps its inode in the saved state,
+     * so that a daemon that takes over the mount can finish the search. */
     struct inode *dir;
     char *dir_path; /* owned */
     /* Owned; the name of the znodes to look for, without a sequence number. NULL matches any
@@ -254,10 +255,11 @@ static struct sweep *sweep_new(struct core *core, struct inode *dir, const char 
     return s;
 }
 
-/* Deletes whatever a sequential create with an unknown outcome may have left behind. That is every
- * znode in dir whose name is `name` plus a sequence number, that belongs to this session, and that
- * no open file holds. The replies of a session arrive in order, so every create that did get its
- * reply already holds its znode. `done` receives ZOK or an error. */
+/* Deletes the znodes that a sequential create may have left behind when its reply was lost. The
+ * candidates are the znodes in dir whose name is `name` plus a sequence number. A candidate is
+ * deleted if this session owns it and no open file uses it. This is safe because the replies of a
+ * session arrive in order, so the znode of every successful earlier create is already marked as in
+ * use. `done` receives ZOK or an error. */
 static void control_sweep(struct core *core, struct inode *dir, const char *name,
                           void (*done)(void *arg, int rc), void *arg)
 {
@@ -301,8 +303,9 @@ struct creation {
     int64_t wait_until_ms;
     enum inode_kind kind;
     int64_t ttl_ms;
-    struct inode *dir;   /* referenced */
-    struct inode *node;  /* the new znode, referenced and held; NULL until it exists */
+    struct inode *dir; /* referenced */
+    /* The new znode, referenced and counted in inode_made.holders; NULL until the znode exists. */
+    struct inode *node;
     struct value *value; /* reference-counted; the znode's initial data, or NULL */
     char *name;          /* owned; the requested name, without a sequence number */
     char *path;          /* owned; the path of `name` in `dir` */
@@ -448,10 +451,10 @@ static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
     return core->now.ms < c->wait_until_ms && core->phase == CORE_SERVING && c->may_wait(c->arg);
 }
 
-/* Handles the reply to the check whether the name is taken. An ephemeral znode that this session
- * owns and that no open file holds is left over from an earlier attempt, or from a descriptor that
- * was just closed, so it is deleted. Reusing that znode would be unsafe, because a request to
- * delete it may already be in flight. */
+/* Handles the reply to the exists request that checks whether the name is taken. If the name
+ * belongs to an ephemeral znode of this session that no open file uses, deletes that znode. It is
+ * left over from an earlier attempt, or from a descriptor that was just closed. Reusing the znode
+ * would be unsafe, because a request to delete it may already be in flight. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
@@ -490,8 +493,8 @@ static void look(void *arg)
 static void on_create_done(void *arg, const struct zk_write_outcome *outcome)
 {
     if (outcome->rc == ZOK) {
-        /* Success always comes from the create's own reply, because a read-back cannot prove which
-         * create made a znode. */
+        /* Only the reply to the create request itself can report success. Reading the znode after a
+         * lost reply cannot prove which request created it. */
         zk_assert(!outcome->is_read_back);
         learn_node(arg, name_base(outcome->reply->name), outcome->reply->stat);
     } else {

@@ -4,13 +4,16 @@
 
 /*
  * This module sends the create request for a file that a program creates in the control directory
- * .zk (control_made.h). It determines the outcome even if the connection is lost before the reply
- * arrives, and then reads the new znode. If the name is taken by an ephemeral znode that this
- * session owns and that no open file holds, that znode is deleted first. Such a znode is left over
- * from an earlier attempt, or from a descriptor that was just closed.
+ * .zk (control_made.h), and then reads the new znode. If the connection is lost before the reply
+ * arrives, the module determines the outcome where that is possible.
  *
- * The module also deletes an ephemeral znode once no open file holds it, however long the ensemble
- * takes to respond. It avoids deleting a newer znode that has taken the same name.
+ * The name of a new ephemeral znode may be taken by a leftover from an earlier attempt, or from a
+ * descriptor that was just closed. A leftover is an ephemeral znode that this session owns and that
+ * no open file uses. The module deletes the leftover first.
+ *
+ * The module also deletes an ephemeral znode when the last open file that uses it is closed,
+ * however long the ensemble takes to respond. It avoids deleting a newer znode that has taken the
+ * same name.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,14 +27,15 @@ struct request;
 struct service;
 struct value;
 
-/* The state that an inode has for creates through the control directory. The inode can be the
- * created znode, the znode's parent directory, or the control file that represents the znode. */
+/* The per-inode state for znodes that programs create through the control directory .zk. Three
+ * kinds of inodes have this state: the created znode, the znode's parent directory, and the file in
+ * .zk that represents the znode. */
 struct inode_made {
     /* For a znode: the number of open files in .zk that represent it. An ephemeral znode is deleted
      * when this count drops to 0. */
     unsigned holders;
-    /* For a directory: the number of running searches for znodes that a create with an unknown
-     * outcome may have left behind. */
+    /* For a directory: the number of searches for leftover znodes that are in progress. A create
+     * request whose reply was lost can leave such a znode behind. */
     unsigned sweeps;
     unsigned deferred; /* For a directory: the number of pending creates of its children. */
     /* For an ephemeral znode that is being deleted: the session that owns it. Otherwise 0. */
@@ -58,36 +62,36 @@ struct control_spec {
     const char *name;    /* the znode's name, without any sequence number */
     struct value *value; /* the znode's initial data, or NULL */
     struct metadata metadata;
-    /* If an ephemeral znode of another session has the name, that znode may be left over from a
-     * crash. The create then waits for the znode to expire, for up to two session timeouts and only
-     * while this callback returns true. The callback receives the `arg` of control_create. If it is
-     * NULL, the create does not wait. */
+    /* Returns true if the create should keep waiting for its name to become free. The name may be
+     * taken by an ephemeral znode of another session, which a crash has left behind. The create
+     * waits up to two session timeouts for that znode to expire. The callback receives the `arg` of
+     * control_create. If the callback is NULL, the create does not wait. */
     bool (*may_wait)(void *arg);
 };
 
 /* Receives the outcome of control_create, which is ZOK or an error. With ZOK, take_node is the new
- * znode's inode, with one reference and one count in inode_made.holders that now belong to the
- * callback. control_made_bear takes over both. The kernel has not been notified of the znode yet,
- * and may still have the name cached as absent. */
+ * znode's inode. The callback then owns one reference to the inode and one count in
+ * inode_made.holders, and can pass both on to control_made_bear. The kernel has not been notified
+ * of the znode yet, and may still have the name cached as absent. */
 typedef void (*control_created_fn)(void *arg, int rc, struct inode *take_node);
 
-/* Creates the znode, and calls `done` in a later step. The function copies or references everything
- * that `spec` points to. `requester` is the FUSE request that waits for the create, or NULL (see
- * zk_request.h). */
+/* Creates the znode, and calls `done` asynchronously, from a later call of mount_step. The function
+ * copies or references everything that `spec` points to. `requester` is the FUSE request that waits
+ * for the create, or NULL (see zk_request.h). */
 void control_create(struct core *core, const struct control_spec *spec, struct request *requester,
                     control_created_fn done, void *arg);
 
-/* Releases one reference to the inode and one count in its inode_made.holders. When the last holder
- * is gone, the ephemeral znode of that session is deleted. session_id is 0 if no znode is to be
- * deleted. */
+/* Drops one reference to the inode, and decrements inode_made.holders, the number of open files
+ * that keep the znode alive. When that number reaches 0, deletes the znode if it is an ephemeral
+ * znode of session_id. Pass a session_id of 0 if the znode must not be deleted. */
 void control_let_go(struct core *core, struct inode *take_node, int64_t session_id);
 
 /* Returns the id of the session that owns the znode if `kind` creates ephemeral znodes. Otherwise
  * returns 0. */
 int64_t control_session(enum inode_kind kind, const struct inode *node);
 
-/* Returns the number of bytes that the ACL takes in a create request, which reduce the space
- * available for the value. */
+/* Returns the number of bytes that the ACL occupies in a create request. The value in that request
+ * must be smaller by the same amount. */
 size_t control_create_acl_bytes(const struct core *core);
 
 /* Returns true if this kind creates sequential znodes, to whose names ZooKeeper appends a
@@ -98,9 +102,10 @@ bool control_is_sequential(enum inode_kind kind);
  * given session. */
 void control_gone(struct core *core, struct inode *node, int64_t session_id);
 
-/* Deletes, in the background, any ephemeral znode that a create of this name may have left behind
- * after its caller stopped waiting for the outcome. If name is NULL, deletes all of this session's
- * ephemeral znodes in dir that no open file holds, except for the znodes of locks. */
+/* Cleans up in the background after a create request whose outcome is no longer awaited, by
+ * deleting any ephemeral znode with this name that the request has left behind. If name is NULL,
+ * deletes every ephemeral znode of this session in dir that no open file uses, except for the
+ * znodes of locks. */
 void control_forsake(struct core *core, struct inode *dir, const char *name, bool is_sequential);
 
 #endif

@@ -104,8 +104,8 @@ static void text_read(struct request *r, struct handle *h, const struct op *op)
     t->handle = handle_ref(h);
     t->size = op->size;
     t->offset = op->offset;
-    /* Mark the state as seen before the text is printed, so that poll(2) reports any change in the
-     * meantime. */
+    /* Record the current state as the state that the reader has seen. Doing so before the text is
+     * generated ensures that poll(2) reports any change in the meantime. */
     poll_mark_seen(h);
     action_add(r->core, &(struct action){ .kind = ACTION_PRINT,
                                           .more = control_report(r->core, h->inode),
@@ -185,7 +185,8 @@ static void acl_flush(struct request *r, struct handle *h)
 static void acl_release(struct handle *h)
 {
     if (h->draft.is_dirty && h->commit.failure == EINVAL) {
-        /* Only count the loss, because a malformed or masked ACL has already been logged. */
+        /* Count the discarded write, but do not log it. The rejection of a malformed ACL, or of an
+         * ACL with a masked digest, has already been logged. */
         h->core->stats.saves_dropped++;
     } else if (h->draft.is_dirty && h->commit.failure) {
         commit_log_failed_save(h->core, h->inode, commit_last_failure(h));

@@ -127,9 +127,9 @@ void control_deferred_stop(struct core *core)
 
 /* ---- the request ----------------------------------------------------------------------------- */
 
-/* Returns true if the create should keep waiting for another session's znode to expire, which it
- * does while the file is open. Also wakes the operations on the directory, which must not wait that
- * long. */
+/* Returns true while the file is open, which means that the create should keep waiting for another
+ * session's znode to expire. Also wakes the operations on the directory that wait for this create,
+ * because the expiry takes too long for them. */
 static bool may_wait(void *arg)
 {
     struct control_deferred *create = arg;
@@ -257,18 +257,19 @@ static void write_end(struct made_write *w, int err)
 
 static void write_set(struct made_write *w);
 
-/* Returns true if the mount accepts service files now and creates their znodes later, as it does
- * with a disk cache while it is disconnected. This begins even before the mount serves reads from
- * the disk cache, so that a service can start at any moment of an outage. */
+/* Returns true if files in .zk/service can be opened and written now, while their znodes are
+ * created later. That is the case when the mount has a disk cache and is disconnected. It applies
+ * from the first moment of an outage, even before reads are served from the disk cache, so that a
+ * program can register at any time. */
 static bool defers_services(const struct core *core)
 {
     return core->options->cache_dir && !core->session.is_connected && !core->is_read_only &&
            core->phase == CORE_SERVING;
 }
 
-/* Completes a write to a service file while no server is reachable, and keeps the value to be
- * stored later. Returns true if it has replied to the write, and false if the write cannot be
- * deferred. */
+/* Completes a write to a file in .zk/service while no server is reachable, and keeps the value to
+ * be stored later. Returns true if the function has replied to the write, and false if the write
+ * cannot be deferred. */
 static bool write_later(struct made_write *w)
 {
     struct core *core = w->r.core;
@@ -325,8 +326,8 @@ static void write_set(struct made_write *w)
     } else if (err) {
         write_end(w, err);
     } else if (h->made->session_id != 0 && !core->session.is_connected) {
-        /* First wait for a connection with a read. A setData that was queued now might be sent in a
-         * new session, and overwrite a newer znode with the same name. */
+        /* Send a read first, in order to wait for a connection. A setData that was queued now might
+         * be sent in a new session, and overwrite a newer znode with the same name. */
         zk_request_exists(core, h->node->path, 0, on_session_known, w);
     } else {
         commit_announced(core, h->node, w->value->bytes, (int)w->value->len, &w->r, on_written, w);
@@ -409,8 +410,8 @@ static bool has_other_handle(const struct handle *h)
     return false;
 }
 
-/* Releases the handle's hold on its znode. An ephemeral znode is deleted when its last holder is
- * released. Call this function before handle_release. */
+/* Stops the handle from keeping its znode alive. An ephemeral znode is deleted when no other handle
+ * keeps it alive. Call this function before handle_release. */
 static void control_made_release(struct handle *h)
 {
     struct control_deferred *create = control_state(h->inode)->create;
@@ -418,7 +419,8 @@ static void control_made_release(struct handle *h)
         control_service_remove(h->inode);
     }
     if (create) {
-        /* The znode is still created, and is released as soon as the create has finished. */
+        /* The create is still pending. Let it go ahead, and release the znode once it has been
+         * created. */
         create->is_closed = true;
         control_deferred_start(create, NULL, NULL);
     } else if (!h->draft.error) {
@@ -469,7 +471,7 @@ static struct handle *open_made(struct core *core, struct inode *made, struct fu
 }
 
 /* Creates the inode and the handle for a new file in `maker`, a directory such as .zk/ephemeral,
- * and fills in fi. The returned handle holds no znode yet. */
+ * and fills in fi. The returned handle is not yet attached to a new znode. */
 static struct handle *control_made_new(struct core *core, struct inode *maker, const char *name,
                                        struct fuse_file_info *fi)
 {
@@ -479,8 +481,8 @@ static struct handle *control_made_new(struct core *core, struct inode *maker, c
     return open_made(core, made, fi);
 }
 
-/* Makes h hold the znode take_node. take_line is the text that a read of h returns. The function
- * takes over both references. */
+/* Attaches the handle to the znode take_node. take_line is the text that a read of the handle
+ * returns. The function takes over the references to take_node and take_line. */
 static void hold(struct handle *h, struct inode *take_node, int64_t session_id,
                  struct value *take_line)
 {
@@ -503,8 +505,9 @@ static struct value *name_line(const char *name)
     return line;
 }
 
-/* Makes h the holder of a znode that control_create has just created. If memory is exhausted,
- * releases the znode, leaves h unchanged and returns false. */
+/* Attaches the handle to a znode that control_create has just created, so that the handle keeps the
+ * znode alive. If memory is exhausted, releases the znode, leaves the handle unchanged and returns
+ * false. */
 static bool control_made_bear(struct handle *h, struct inode *take_node)
 {
     int64_t session_id = control_session(h->inode->parent->kind, take_node);
@@ -566,8 +569,9 @@ static void reply_opened(struct request *r, struct handle *h, const struct fuse_
     struct fuse_entry_param e;
     attr_fill_entry(r->core, h->inode, &e);
     if (!(fi->flags & O_APPEND)) {
-        /* As with ATTR_TEXT_SIZE, a nonzero size keeps sendfile and splice from reporting an empty
-         * file. Here the size must also exceed the file offset, which writes advance. */
+        /* Report a large size, because sendfile and splice would treat a file of size 0 as empty.
+         * ATTR_TEXT_SIZE is not enough here, because the size must also exceed the file offset,
+         * which each write advances. */
         e.attr.st_size = INT32_MAX;
     }
     reply_with_created(r, &e, fi);
@@ -578,7 +582,8 @@ static void reply_opened(struct request *r, struct handle *h, const struct fuse_
 struct making {
     struct request r;
     struct inode *maker; /* referenced */
-    struct inode *node;  /* the new znode, referenced and held by control_create */
+    /* The new znode; control_create has referenced it and counted it in inode_made.holders. */
+    struct inode *node;
     struct fuse_file_info fi;
     struct metadata metadata;
 };
@@ -659,9 +664,10 @@ static void open_first(struct request *r, const struct op *op, struct inode *mak
 
 /* ---- a service in an outage ------------------------------------------------------------------ */
 
-/* Checks the create of a service against the cache while no server is reachable. Returns the errno
- * with which the create is known to fail, or 0. An ephemeral znode of another session is not an
- * error, because the mount will wait for it to expire. */
+/* Uses the cache to check the creation of a file in .zk/service while no server is reachable.
+ * Returns the errno with which the create is known to fail, or 0. If an ephemeral znode of another
+ * session has the name, that is not an error, because the mount will wait for the znode to
+ * expire. */
 static int check_unregistered(struct core *core, struct inode *maker, const char *name)
 {
     struct inode *dir = inode_owner(maker);
@@ -719,8 +725,8 @@ static int check_name(const struct core *core, enum inode_kind kind, const struc
     return !err && control_is_name(core, dir, name) ? EEXIST : err;
 }
 
-/* Returns true if the znode may be created after the open has returned. That is allowed for the
- * kinds whose open programs do not use to elect a winner. */
+/* Returns true if a znode of this kind may be created after open(2) has returned. Programs rely on
+ * the result of the open to elect a winner only for the other kinds. */
 static bool can_come_later(enum inode_kind kind)
 {
     return control_is_sequential(kind) || kind == INODE_CONTROL_SERVICE;
@@ -783,8 +789,9 @@ void control_resume_forsake(struct core *core, struct inode *maker, const char *
 void control_resume(struct handle *h, enum made_stage stage, bool is_released)
 {
     struct inode *maker = h->inode->parent;
-    /* The create of a service can safely be repeated, because it replaces the znode of the first
-     * attempt. Repeating the create of a sequential znode would add a second znode. */
+    /* The create request for a file in .zk/service can safely be sent again, because the second
+     * attempt replaces the znode of the first. A second create of a sequential znode would add
+     * another znode. */
     bool can_send =
         stage == MADE_UNSENT || (stage == MADE_SENT && !control_is_sequential(maker->kind));
     if (can_send && !is_released) {

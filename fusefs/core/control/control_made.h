@@ -4,8 +4,8 @@
 
 /*
  * This module implements the files in the control directory .zk through which a program creates
- * special kinds of znodes. Creating the file on the left creates the znode on the right, where D is
- * any directory:
+ * special kinds of znodes. For example, creating the file D/.zk/ephemeral/NAME in any directory D
+ * creates the ephemeral znode D/NAME:
  *
  *      D/.zk/ephemeral/NAME                ephemeral znode D/NAME
  *      D/.zk/service/NAME                  ephemeral znode D/NAME, created with its first value
@@ -15,24 +15,23 @@
  *      D/.zk/ttl/SECONDS/NAME              D/NAME, deleted after SECONDS without a change
  *
  * The znode is always a new one, so the call fails with EEXIST if the name is taken. A sequential
- * znode or a service may be created a moment after the open, together with its first bytes (struct
- * control_deferred). Each write(2) replaces the znode's value with one setData, regardless of the
- * file offset. Reading the file returns the name of the created znode, followed by a newline.
+ * znode, or the znode of a file in .zk/service, may be created a moment after the open, together
+ * with its first bytes (struct control_deferred). Each write(2) replaces the znode's value with one
+ * setData, regardless of the file offset. Reading the file returns the name of the created znode,
+ * followed by a newline.
  *
  * An ephemeral znode is deleted when the last descriptor is closed, even if that happens because
  * the process exits or is killed. A duplicate, a child's copy and a descriptor that was opened
  * through /proc/PID/fd each hold the znode, which means that they keep it alive. If the session is
- * lost first, every read and write fails with ESTALE, unless the file is a service
+ * lost first, every read and write fails with ESTALE, unless the file is in .zk/service
  * (control_service.h).
  *
  * The mount notifies the local kernel of the new znode as if another client had created it, because
  * the caller's own system calls raise their inotify events below .zk.
  *
- * The open file has its own inode, which belongs to no znode and which no lookup finds. Each of its
- * handles also points to the znode's inode, which counts those handles in `holders`:
- *
- *      inode "D/.zk/ephemeral/NAME" <--handle->inode-- handle --handle->node--> inode "D/NAME"
- *      INODE_CONTROL_MADE                                                       holders
+ * The open file has its own inode (handle->inode, of the kind INODE_CONTROL_MADE), which belongs to
+ * no znode and which no lookup finds. Each handle of the file also points to the znode's inode
+ * (handle->node), which counts those handles in `holders`.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -48,7 +47,8 @@ struct op;
 struct request;
 struct value;
 
-/* The additional state of an open control file that represents the znode which it has created. */
+/* The additional state of a handle for a file such as .zk/ephemeral/NAME, through which a program
+ * has created a znode. */
 struct handle_made {
     int64_t session_id; /* the session that owns the znode, or 0 if the znode is not ephemeral */
     size_t cursor;      /* how many bytes of the znode's name the program has read */
@@ -62,8 +62,8 @@ struct handle_made *control_made_part(struct handle *h);
  * and replies to the request. */
 void control_make(struct request *r, const struct op *op, struct inode *maker);
 
-/* Handles an OPEN, through /proc/PID/fd, of a control file that already holds a znode, and replies
- * to the request. */
+/* Handles an OPEN through /proc/PID/fd of a file such as .zk/ephemeral/NAME that is already open,
+ * and replies to the request. The new descriptor also keeps the file's znode alive. */
 void control_made_reopen(struct request *r, const struct op *op, struct inode *made);
 
 /* Returns the inode of the znode that was created through this control file. Returns NULL if the
@@ -74,10 +74,11 @@ struct inode *control_made_node(const struct inode *made);
 /* ---- deferred creates ------------------------------------------------------------------------ */
 
 /*
- * The deferred create of a sequential znode or a service. Programs do not use the open of such a
- * file to elect a winner, so the znode can be created later, by the first write and with the bytes
- * of that write. The znode is created empty if the program first reads the name, or closes the last
- * descriptor. An ephemeral znode is also created empty after half a second without a write.
+ * A create request that is sent only after open(2) has returned. It is used for sequential znodes
+ * and for files in .zk/service. Programs do not rely on the open of such a file to elect a winner,
+ * so the znode can be created by the first write, with the bytes of that write. The znode is
+ * created empty if the program first reads the name, or closes the last descriptor. An ephemeral
+ * znode is also created empty after half a second without a write.
  *
  * If the create fails, the write, read or close that caused it returns the error, and so do all
  * later calls.
@@ -114,32 +115,33 @@ void control_deferred_stop(struct core *core);
  * znode. */
 void control_deferred_start(struct control_deferred *create, done_fn done, void *arg);
 
-/* Calls `done` as soon as the create has a result, or starts to wait for another session's znode.
- * This function does not send the create. It serves operations on the znode's directory, which
- * cannot wait until the kernel has been notified, because they block that notification
- * themselves. */
+/* Calls `done` as soon as the create request has a result, or starts to wait for another session's
+ * znode to expire. This function does not send the request. It is meant for operations on the
+ * znode's directory. Such an operation blocks the kernel's notification about the new znode, so
+ * unlike a caller of control_deferred_start it cannot wait for that notification. */
 void control_deferred_wait(struct control_deferred *create, done_fn done, void *arg);
 
 /* ---- after a takeover ------------------------------------------------------------------------ */
 
-/* The progress of a control file's create. These numbers are saved for a takeover, so they must not
- * change. */
+/* How far the creation of a znode through a file in .zk has progressed. These numbers are saved for
+ * the next daemon that takes over the mount, so they must not change. */
 enum made_stage {
-    MADE_NONE,   /* the handle is not of a file that creates a znode, or its create has failed */
+    MADE_NONE,   /* the handle's file does not create a znode, or the create has failed */
     MADE_UNSENT, /* the create is deferred, and has not been sent yet */
     MADE_SENT,
-    /* The znode exists, but the deferred create has not finished, so the handle still holds the
-     * znode even if it has been released. */
+    /* The znode exists, but the deferred create has not finished yet. Until it finishes, the handle
+     * keeps the znode alive even if the file has been closed. */
     MADE_SHOWN,
-    MADE_HELD, /* the znode exists, and the handle holds it until the handle is released */
+    MADE_HELD, /* the znode exists, and the handle keeps it alive until the file is closed */
 };
 
 enum made_stage control_resume_stage(const struct handle *h);
 
-/* After a takeover, sets the handle_ops of a restored handle, and counts the handle as a holder of
- * its znode if it held one. */
+/* Sets the handle_ops of a handle that was restored from the previous daemon's state. If the handle
+ * was keeping a znode alive, also counts the handle in that znode's inode_made.holders. */
 void control_resume_build(struct handle *h, enum made_stage stage, bool is_released);
-/* After a takeover, continues the create or the release that the handle had in progress. */
+/* Continues the create or the release that this handle had in progress when the previous daemon
+ * exited. */
 void control_resume(struct handle *h, enum made_stage stage, bool is_released);
 
 /* Deletes any ephemeral znode that an interrupted create of this name has left behind. `maker` is

@@ -34,21 +34,25 @@ enum service_state { SERVICE_REGISTERED, SERVICE_DELETED, SERVICE_LOST, SERVICE_
 struct service {
     struct list link; /* in core->services */
     struct core *core;
-    unsigned refs; /* one each for the inode `made`, a running timer and an attempt in flight */
-    struct inode *made; /* the service file's inode, or NULL after control_service_remove */
+    /* The reference count; the inode `made`, a running timer and a create attempt in flight each
+     * hold one reference. */
+    unsigned refs;
+    /* The inode of the file in .zk/service, or NULL after control_service_remove. */
+    struct inode *made;
     enum service_state state;
     struct value *value; /* reference-counted; the last written bytes, or NULL */
     bool has_timer;
-    /* True if a previous daemon may have sent a create, and so left a znode that no open file
-     * holds. */
+    /* True if a previous daemon may have sent a create request for this file. That request may have
+     * left a znode that no open file uses. */
     bool may_have_remains;
     int retry_ms;
     int logged_rc; /* the last error that was logged since the znode was lost */
 
-    /* The remaining fields belong to the attempt to recreate the znode that is in flight. */
+    /* The remaining fields describe the current attempt to recreate the znode. */
     struct list waiters; /* callbacks that wait for the result; see wait_queue.h */
     struct value *sent;  /* reference-counted; the bytes that the attempt stores */
-    /* Referenced; the inode on the path to the service's directory that is being read, or NULL. */
+    /* The inode that is being read from the server, on the way down the path to the znode's
+     * directory, or NULL. Holds a reference. */
     struct inode *fetched;
 };
 
@@ -60,8 +64,8 @@ static void service_unref(struct service *s)
     }
 }
 
-/* Returns any handle of the service file, since all of them hold the same znode. Returns NULL if
- * the file has been closed. */
+/* Returns any handle of the file in .zk/service, since all of its handles point to the same znode.
+ * Returns NULL if the file has been closed. */
 static struct handle *any_handle(const struct service *s)
 {
     return s->made && inode_is_open(s->made)
@@ -69,8 +73,8 @@ static struct handle *any_handle(const struct service *s)
                : NULL;
 }
 
-/* Returns the inode of the directory in which the service's znode is, was or will be. The directory
- * may have been deleted. */
+/* Returns the inode of the parent directory of the znode that this file in .zk/service registers.
+ * Neither the znode nor the directory needs to exist at present. */
 static struct inode *directory_of(const struct handle *h)
 {
     return control_service_had_znode(h) ? h->node->parent : h->node;
@@ -167,8 +171,8 @@ static void attempt_end(void *arg, int rc)
     service_unref(s);
 }
 
-/* Makes the service file's handles hold the new znode instead of the lost znode or the
- * directory. */
+/* Attaches all handles of the file in .zk/service to the newly created znode. Until now they
+ * pointed to the lost znode, or to the directory if there was no znode yet. */
 static void hold_instead(struct service *s, struct inode *node, bool is_again)
 {
     list_for_each (l, &open_files_of(s->made)->handles) {
@@ -231,8 +235,8 @@ static struct inode *walk(struct core *core, const char *path)
 
 static void on_fetched(void *arg, int rc);
 
-/* Reads the uncached directories on the path one by one, and then creates the service's znode in
- * the last directory. */
+/* Reads the uncached directories on the path one by one, and then creates the ephemeral znode for
+ * the .zk/service file in the last directory. */
 static void find_directory(struct service *s, const char *path, const char *fetched_path)
 {
     struct core *core = s->core;
@@ -246,8 +250,8 @@ static void find_directory(struct service *s, const char *path, const char *fetc
     } else if (inode->kind == INODE_FILE && inode->stat_known && !stat_is_ephemeral(&inode->stat) &&
                strcmp(inode->path, path) == 0) {
         /* The parent znode appears as a file, because it has data and no children yet. Turn it into
-         * a directory now. Otherwise creating its first child would replace the parent's inode, and
-         * so kill the child's inode too. */
+         * a directory now. Otherwise the creation of the first child would replace the parent's
+         * inode, which would also mark the new child's inode as dead. */
         cache_turn_into_dir(&core->cache, inode);
         s->fetched = inode_ref(core_find_path(core, path));
         fetch_node(core, s->fetched, on_fetched, s);
@@ -311,9 +315,10 @@ static void on_directory_checked(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Starts an attempt to recreate the znode, by checking that its directory exists. This read also
- * acts as a barrier. Its reply arrives after the replies that revalidate the cache in a new
- * session, which show whether the directory is still the same znode. */
+/* Starts an attempt to recreate the znode, by checking that its directory exists. The exists
+ * request also acts as a barrier. In a new session, the mount first revalidates its cache, and
+ * those replies arrive before the reply to this request. By then the cache shows whether the
+ * directory is still the same znode. */
 static void attempt_start(struct service *s)
 {
     const struct handle *h = any_handle(s);
@@ -332,8 +337,8 @@ static void note_loss(struct service *s)
     s->logged_rc = ZOK;
 }
 
-/* Updates the service's state from the session and the cache, and starts an attempt to recreate the
- * znode if one is due. */
+/* Checks the session and the cache for whether the znode of this .zk/service file has been lost,
+ * and updates s->state. Starts an attempt to recreate the znode if one is due. */
 static void check(struct service *s)
 {
     const struct handle *h = any_handle(s);
@@ -431,9 +436,9 @@ void control_service_remove(struct inode *made)
     struct service *s = control_state(made)->service;
     if (s) {
         const struct handle *h = any_handle(s);
-        /* A create may have left a znode that no file holds. This daemon would delete the znode
-         * when the create's reply arrives, but after a takeover the next daemon would never get
-         * that reply. */
+        /* A create request may leave a znode that no open file uses, so delete any such znode.
+         * Relying on the create's reply is not enough, because a daemon that takes over the mount
+         * would never receive that reply. */
         bool may_leave_znode = s->may_have_remains || s->state == SERVICE_CREATING;
         if (h && may_leave_znode && s->core->phase != CORE_CLOSED) {
             control_forsake(s->core, directory_of(h), inode_name(made), false);

@@ -20,15 +20,16 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 
-/* The maximum number of attempts to apply a list, if other clients keep changing its znodes between
- * the reads and the multi. */
+/* The maximum number of attempts to apply the changes that were written to .zk/update. An attempt
+ * fails if another client changes one of the znodes after the mount has read it. */
 enum { TRIES_MAX = 20 };
 
 /* The state of one fsync on .zk/update, which applies the written list of changes. */
 struct update {
     struct request r;
     struct handle *handle; /* referenced */
-    /* Reference-counted; a copy of the list, which later writes cannot change. */
+    /* Reference-counted; a copy of the text that was written to .zk/update. Later writes to the
+     * file do not change this copy. */
     struct value *text;
     struct update_plan plan;
     size_t pending; /* reads in flight, plus one while they are being sent */
@@ -41,9 +42,9 @@ static void set_error(struct handle *h, int err)
     dirty_note(&h->dirty);
 }
 
-/* Logs why the update has failed, and records the errno so that each later fsync returns it too. A
- * failed check is the normal outcome of a race between two writers, so it is not logged as a
- * warning. */
+/* Logs why the update has failed, and records the errno so that each later fsync returns it too.
+ * ESTALE and EEXIST are the normal outcomes of a race between two writers, so they are logged as
+ * information and not as warnings. */
 static void refuse(struct handle *h, struct update_fault fault)
 {
     bool is_race = fault.err == ESTALE || fault.err == EEXIST;
@@ -87,9 +88,9 @@ static void on_cache_current(void *arg, int rc)
     }
 }
 
-/* Waits until the mount shows the result of the multi. The server sends the multi's watch events
- * before its reply, so it is enough to wait for the reads and invalidations that those events have
- * caused. */
+/* Waits until the mount shows the result of the multi request. The server sends the watch events
+ * for the changes before it replies to the request. It is therefore enough to wait for the reads
+ * and invalidations that those events have caused. */
 static void await_cache(struct update *u)
 {
     for (int i = 0; i < u->plan.step_count; i++) {
@@ -116,8 +117,9 @@ static const char *explain_refusal(int rc)
     }
 }
 
-/* Returns the line number in the list of the operation that the server has refused, or 0 if the
- * reply does not identify an operation. */
+/* Finds the operation of the multi request that the server has refused, and returns its line number
+ * in the text that was written to .zk/update. Returns 0 if the reply does not identify an
+ * operation. */
 static int find_refused_line(const struct update *u, const struct zkc_result *result)
 {
     for (int i = 0; result->results && i < u->plan.step_count; i++) {
@@ -150,8 +152,8 @@ static void on_multi(void *arg, const struct zkc_result *result)
     bool is_race = rc == ZBADVERSION || rc == ZNONODE || rc == ZNODEEXISTS;
     if (is_race && ++u->tries < TRIES_MAX) {
         update_plan_fini(&u->plan);
-        /* Read the znodes and plan again, which also shows whether one of the list's own checks has
-         * failed. */
+        /* Read the znodes again, and build a new multi request. This also reveals whether one of
+         * the checks that the user has written now fails. */
         read_nodes(u);
     } else {
         update_end(u, (struct update_fault){ is_race ? ESTALE : err, find_refused_line(u, result),
@@ -173,8 +175,8 @@ static void send_multi(struct update *u)
         update_end(u, fault);
         return;
     }
-    /* Record the list as sent, with an unknown outcome, so that neither a second fsync nor the next
-     * daemon sends it again. */
+    /* Record that the changes have been sent and that their outcome is unknown, so that neither a
+     * second fsync nor the next daemon sends them again. */
     draft_on_sent(&u->handle->draft);
     set_error(u->handle, EIO);
     zk_request_multi(u->r.core, u->plan.steps, u->plan.step_count, &u->r, on_multi, u);
@@ -217,8 +219,8 @@ static void on_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Parses the list, and reads the ACL and Stat of each znode that it involves. The reads bypass the
- * cache, because no watch reports a change of an ACL. */
+/* Parses the list of changes that was written to .zk/update, and reads the ACL and Stat of each
+ * znode involved. The reads bypass the cache, because no watch reports a change of an ACL. */
 static void read_nodes(struct update *u)
 {
     struct core *core = u->r.core;
@@ -276,8 +278,8 @@ static void update_fsync(struct request *r, struct handle *h)
     read_nodes(u);
 }
 
-/* Appends the written bytes to the list, regardless of the file offset. This ensures that a list
- * that has been applied cannot be overwritten and sent again by accident. */
+/* Handles a write to .zk/update by appending the bytes, regardless of the file offset. This ensures
+ * that changes that have been applied cannot be overwritten and sent again by accident. */
 static void update_write(struct request *r, struct handle *h, const struct op *op)
 {
     int err = h->draft.error;
@@ -290,9 +292,9 @@ static void update_write(struct request *r, struct handle *h, const struct op *o
     reply_write(r, err, op->size);
 }
 
-/* Makes close(2) fail with ECANCELED if a complete list has been written without an fsync, so that
- * `cat list > update` does not appear to succeed. The list is not discarded, because the descriptor
- * may have duplicates. */
+/* Makes close(2) fail with ECANCELED if a complete list of changes has been written to .zk/update
+ * without an fsync, so that `cat list > update` does not appear to succeed. The list is not
+ * discarded, because the descriptor may have duplicates. */
 static void update_flush(struct request *r, struct handle *h)
 {
     int err = 0;

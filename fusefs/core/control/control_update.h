@@ -3,19 +3,19 @@
 #define FUSEFS_CORE_CONTROL_CONTROL_UPDATE_H
 
 /*
- * This module implements the control file D/.zk/update, which applies a list of checks and changes
- * below the directory D atomically, as one multi. Writes collect the list in the handle's draft
- * (its write buffer), and fsync applies the list:
+ * This module implements the control file D/.zk/update. A program writes a list of checks and
+ * changes below the directory D to that file, and the module applies the list atomically, as one
+ * ZooKeeper multi request. Writes collect the list in the handle's draft (its write buffer).
  *
- *      parse --> read each znode's ACL and Stat --> plan --> multi --> wait for the cache --> reply
- *                  ^                                           |
- *                  +--------- another client was faster -------+
+ * An fsync parses the list, reads the ACL and Stat of each znode involved, and plans and sends the
+ * multi. If another client has changed a znode in the meantime, the module reads the znodes again
+ * and retries. The fsync returns once the mount's cache shows the result.
  *
  * The mount does not enter the changes into its cache itself. It learns of them through its
  * watches, as other hosts do, so watchers on this host get the same events as watchers elsewhere.
  *
- * The draft's state also records the progress of the list, so that the progress survives a
- * takeover:
+ * The draft's state also records how far the list has been applied, so that a daemon that takes
+ * over the mount knows it too:
  *
  *      dirty, no error    the list has not been sent
  *      error EIO          the multi is in flight, or its outcome is unknown

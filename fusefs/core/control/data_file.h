@@ -19,11 +19,12 @@ struct request;
 bool data_file_is_name(const struct core *core, const struct inode *dir, const char *name);
 
 /* Returns the inode of the file that shows dir's data, or NULL if that file does not exist. A
- * caller that keeps the inode beyond the current step must take a reference. */
+ * caller that keeps the inode beyond the current call of mount_step must take a reference. */
 struct inode *data_file_find(struct core *core, struct inode *dir);
 
-/* Handles a CREATE or MKNOD of the file that shows dir's data, and replies to the request. The
- * directory's data do not change until the file is stored. */
+/* Handles a CREATE or MKNOD of the file that shows dir's data (option dir_data=), and replies to
+ * the request. The data of the directory's znode change only later, when the file's contents are
+ * sent to ZooKeeper. */
 void data_file_create(struct request *r, const struct op *op, struct inode *dir);
 
 /* Handles an UNLINK of the file that shows dir's data, by setting the directory's data to an empty

@@ -19,8 +19,8 @@
 #include "fusefs/core/file/posix.h"
 #include "fusefs/core/read/perms.h"
 
-/* Upper bounds for the encoded size of one step and of one ACL entry, not counting paths, contents
- * and the ACL's strings. */
+/* Upper bounds for the encoded size of one operation in a multi request, and of one ACL entry. They
+ * do not include paths, contents and the ACL's strings. */
 enum { STEP_OVERHEAD_BYTES = 25, ACL_ENTRY_OVERHEAD_BYTES = 12 };
 
 static const struct update_fault no_fault = { 0, 0, NULL };
@@ -114,8 +114,9 @@ struct update_fault update_plan_init(struct update_plan *plan, struct core *core
     }
     for (size_t i = 0; i < plan->list.count && !fault.err; i++) {
         fault = add_nodes(plan, &plan->list.items[i], &plan->targets[i]);
-        /* Reject a huge list early. Each node accounts for at least one path in the multi, unless
-         * it is a missing directory. */
+        /* Reject the update early if it involves so many znodes that it cannot fit into one
+         * request. Each node adds at least one path to the multi request, unless the node is a
+         * missing directory. */
         if (!fault.err && plan->by_path.count > (size_t)core->options->max_data / 16) {
             fault = fault_of(EFBIG, "the list does not fit one request of max_data bytes");
         }
@@ -148,9 +149,9 @@ static struct metadata metadata_of(const struct update_plan *plan, const struct 
                            node->kind == INODE_DIR);
 }
 
-/* Returns true if no mode needs to be checked for this user. That is the case for root, and also
- * without the option posix, because all entries then have the same owner and permissions as the
- * control file, which the kernel has checked. */
+/* Returns true if no mode needs to be checked for this user. That is the case for root. It is also
+ * the case without the option posix: all entries then have the same owner and permissions as
+ * .zk/update, and the kernel has already checked that file. */
 static bool is_unrestricted(const struct update_plan *plan)
 {
     return plan->user.uid == 0 || !plan->core->options->posix;
@@ -162,8 +163,8 @@ static bool is_owner(const struct update_plan *plan, const struct update_node *n
 }
 
 /* Returns true if the node's mode grants the user these permissions (given as S_IRWXO bits). A node
- * that the list itself creates allows everything, because with ordinary system calls the user could
- * set its mode last. */
+ * that the same update creates allows everything, because with ordinary system calls the user could
+ * set the node's mode last. */
 static bool is_allowed(const struct update_plan *plan, const struct update_node *node,
                        unsigned wanted)
 {
@@ -195,9 +196,10 @@ static struct update_fault check_way(const struct update_plan *plan, const struc
     return fault;
 }
 
-/* Returns true if this host has an in-memory file or a deferred unlink at this path, or an
- * in-memory file in a directory that the item deletes. The ensemble does not know about such a
- * file, which would either hide the result of the update or be lost by it. */
+/* Returns true if the item collides with a change that exists only on this host so far. That is an
+ * in-memory file or a deferred unlink at this path, or an in-memory file in a directory that the
+ * item deletes. The ensemble does not know about such a change. It would either hide the result of
+ * the update, or be lost through the update. */
 static bool has_local_state(const struct core *core, const struct update_item *item,
                             const char *path)
 {
@@ -213,8 +215,8 @@ static bool has_local_state(const struct core *core, const struct update_item *i
     return (inode && memfile_is(inode)) || deferred_unlink_czxid(core, path) != 0;
 }
 
-/* Makes the checks that all verbs share: whether the user may reach the entry, whether the entry
- * exists, and whether it has the expected mzxid. */
+/* Makes the checks that apply to every kind of item in an update: whether the user may reach the
+ * entry, whether the entry exists, and whether it has the expected mzxid. */
 static struct update_fault check_entry(const struct update_plan *plan,
                                        const struct update_item *item,
                                        const struct update_node *node)
@@ -252,8 +254,8 @@ static void add_step(struct update_plan *plan, const struct update_item *item, s
     plan->steps[plan->step_count++] = step;
 }
 
-/* Returns a ZKC_STEP_CHECK step with the node's path and version and the item's contents. The
- * caller changes the type if it needs another operation. */
+/* Returns a check operation (ZKC_STEP_CHECK) for the multi request, with the node's path and
+ * version and the item's contents. The caller changes the type if it needs another operation. */
 static struct zkc_step step_of(const struct update_item *item, const struct update_node *node)
 {
     return (struct zkc_step){ .type = ZKC_STEP_CHECK,
@@ -263,9 +265,10 @@ static struct zkc_step step_of(const struct update_item *item, const struct upda
                               .version = item->mzxid == UPDATE_ANY_MZXID ? -1 : node->version };
 }
 
-/* Adds steps that change the mzxid of each existing directory without data above the node, so that
- * a reader of such a directory can notice the transaction. Each step checks the version, so that it
- * cannot erase data that another client has just given the directory. */
+/* Adds a setData to the multi request for each existing ancestor of the node that has no data. This
+ * changes the ancestor's mzxid, so that a reader of that directory can notice the transaction. Each
+ * setData checks the version, so that it cannot erase data that another client has just stored in
+ * the directory. */
 static void touch_parents(struct update_plan *plan, const struct update_item *item,
                           const struct update_node *node)
 {
@@ -281,8 +284,8 @@ static void touch_parents(struct update_plan *plan, const struct update_item *it
     }
 }
 
-/* Returns true if the list only creates one new entry in plan->dir, and further entries below that
- * entry. */
+/* Returns true if the update only creates one new entry in plan->dir, and further entries below
+ * that entry. */
 static bool creates_one_subtree(const struct update_plan *plan)
 {
     const struct update_node *top = plan->targets[0];
@@ -368,8 +371,8 @@ static struct update_fault choose_metadata(const struct update_plan *plan,
     return no_fault;
 }
 
-/* Chooses the ACL with which the znode will be created, and stores it in item->acl. An empty ACL
- * stands for the option acl=. */
+/* Chooses the ACL with which the znode will be created, and stores it in item->acl. If item->acl
+ * stays empty, the znode gets the ACL from the option acl=. */
 static struct update_fault choose_acl(const struct update_plan *plan, struct update_item *item,
                                       const struct update_node *node)
 {
@@ -381,9 +384,9 @@ static struct update_fault choose_acl(const struct update_plan *plan, struct upd
         return fault_of(EACCES, "the ACL has a masked digest, which would admit no client");
     }
     const struct former_acl *former = former_acl_find(core, node->path);
-    /* A remembered ACL that applies only to the process that removed the file may grant more than
-     * acl= does. Another thread therefore may neither inherit that ACL nor silently drop it, and
-     * must specify an ACL in the list. */
+    /* The mount may remember the ACL of a removed file with this name. If that ACL applies only to
+     * the process that removed the file, it may grant more than acl= does. Another thread must then
+     * neither inherit the ACL nor silently drop it, so its update has to specify an ACL. */
     bool is_foreign = former && former->remover != 0 && former->remover != plan->user.thread;
     if (is_foreign && item->acl.count == 0) {
         return fault_of(EACCES, "another program has removed a protected file of that name; "
@@ -449,8 +452,8 @@ static size_t step_bytes(const struct core *core, const struct zkc_step *step)
     return bytes + (step->len > 0 ? (size_t)step->len : 0);
 }
 
-/* Checks that the multi fits into max_data bytes, because a server closes the connection if a
- * request is too large. */
+/* Checks that the multi request fits into max_data bytes, because a server closes the connection if
+ * a request is too large. */
 static struct update_fault check_size(const struct update_plan *plan)
 {
     size_t bytes = REQUEST_OVERHEAD_BYTES;
@@ -478,9 +481,9 @@ struct update_fault update_plan_build(struct update_plan *plan)
         node->metadata = acl_metadata(&node->acl);
         node->version = node->stat.version;
     }
-    /* If the list only creates one new subtree, a reader of plan->dir cannot see a partial result,
-     * so that directory's mzxid need not change. Omitting that step lets a user create a subtree in
-     * a directory whose ACL only allows creating children. */
+    /* If the update only creates one new subtree, a reader of plan->dir cannot see a partial
+     * result. The setData that changes the mzxid of plan->dir is then unnecessary. Omitting it lets
+     * a user create a subtree in a directory whose ACL only allows creating children. */
     plan->dir->is_touched = creates_one_subtree(plan);
     for (size_t i = 0; i < plan->list.count; i++) {
         struct update_fault fault = plan_item(plan, &plan->list.items[i], plan->targets[i]);

@@ -4,10 +4,10 @@
 
 /*
  * This module turns a list of changes that was written to D/.zk/update (base/update_list.h) into
- * the steps of one multi. The kernel has only checked that the user may write to the control file.
- * The module therefore simulates the list on a model of the znodes involved, and makes the
- * permission checks that the kernel would have made for ordinary system calls. It sends no requests
- * itself: control_update.c fills in the model, and sends the steps.
+ * the operations (steps) of one ZooKeeper multi request. The kernel has only checked that the user
+ * may write to the control file. The module therefore simulates the list on a model of the znodes
+ * involved, and makes the permission checks that the kernel would have made for ordinary system
+ * calls. It sends no requests itself: control_update.c fills in the model, and sends the multi.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@
 
 struct core;
 
-/* The user on whose behalf a list is applied. */
+/* The user on whose behalf the changes that were written to .zk/update are applied. */
 struct update_user {
     uid_t uid;
     gid_t gid;
@@ -32,11 +32,11 @@ struct update_user {
 enum update_presence {
     UPDATE_ABSENT,
     UPDATE_STORED, /* the znode existed when it was read */
-    UPDATE_NEW,    /* an earlier item of the list creates the znode */
+    UPDATE_NEW,    /* an earlier change in the same update creates the znode */
 };
 
-/* A znode that the list names, or a directory on the path to such a znode. The topmost node is the
- * directory whose .zk/update was written. */
+/* A znode that the update checks or changes, or a directory on the path to such a znode. The
+ * topmost node is the directory whose .zk/update was written. */
 struct update_node {
     struct hlink by_path;
     struct list link;           /* in update_plan.nodes */
@@ -49,13 +49,13 @@ struct update_node {
     struct ACL_vector acl; /* owned */
     enum inode_kind kind;  /* INODE_FILE or INODE_DIR */
 
-    /* The remaining fields describe the znode after the list items that have been simulated so
-     * far. */
+    /* The remaining fields describe the znode as it will be after the changes that have been
+     * simulated so far. */
     enum update_presence presence;
     struct metadata metadata;
     int32_t version;
-    /* True if the directory needs no further step that sets its null data in order to change its
-     * mzxid. See touch_parents. */
+    /* True if the multi request needs no further setData on this directory. touch_parents adds such
+     * a setData, with null data, only to change the directory's mzxid. */
     bool is_touched;
 
     char path[];
@@ -69,12 +69,13 @@ struct update_plan {
     /* Owned list of struct update_node, in which a parent precedes its children. */
     struct list nodes;
     struct update_node *dir;      /* the directory whose .zk/update was written */
-    struct update_node **targets; /* owned array with the node for each item of the list */
+    struct update_node **targets; /* owned array with the target node of each item in `list` */
 
-    /* Owned array of the multi's steps, which borrow their paths, contents and ACLs from the
-     * plan. */
+    /* Owned array with the operations of the multi request. The operations borrow their paths,
+     * contents and ACLs from the plan. */
     struct zkc_step *steps;
-    int *lines; /* owned; for each step, the number of the list's line that caused it */
+    /* Owned; for each entry of `steps`, the number of the input line that it came from. */
+    int *lines;
     int step_count;
 };
 
@@ -86,9 +87,9 @@ struct update_fault update_plan_init(struct update_plan *plan, struct core *core
                                      size_t len);
 void update_plan_fini(struct update_plan *plan);
 
-/* Checks the list against the state of its znodes, and fills in the steps of the multi. Also
- * remembers the ACLs of the files that the list deletes (file/former_acl.h). Call this function
- * once, after every node has been read. */
+/* Checks the requested changes against the state of their znodes, and fills in plan->steps with the
+ * operations of the multi request. Also remembers the ACLs of the files that the update deletes
+ * (file/former_acl.h). Call this function once, after every node has been read. */
 struct update_fault update_plan_build(struct update_plan *plan);
 
 #endif
