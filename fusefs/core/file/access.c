@@ -11,9 +11,9 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/core/tree/watch_state.h"
 
-/* How long after a change of a directory's mode an open must repeat its path walk. A walk that
- * takes longer keeps its access, as does a process whose working directory is below the changed
- * directory. */
+/* For this long after a directory's mode has changed, an open below the directory may be made to
+ * repeat its path walk. A walk that takes even longer is not checked against the new mode. Neither
+ * is a process whose working directory is below the changed directory. */
 enum { WALK_US_MAX = 2000000 };
 
 /* The rwx bits that apply to a caller. `member` applies if the caller belongs to the file's group,
@@ -70,8 +70,8 @@ struct inode *access_find_unread_dir(const struct request *r, const struct inode
     return NULL;
 }
 
-/* Returns the time of the latest recent mode change among the inode's ancestor directories that may
- * deny the caller search permission. Returns 0 if there is no such change. */
+/* Looks among the inode's ancestor directories for recent mode changes that may deny the caller
+ * search permission. Returns the time of the latest such change, or 0 if there is none. */
 static int64_t last_closed_us(const struct request *r, const struct inode *inode)
 {
     int64_t last_us = 0;

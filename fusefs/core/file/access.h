@@ -29,8 +29,9 @@ struct request;
  * Returns 0, or EPERM if the option posix is set and the caller is neither the owner nor root. */
 int access_check_owner(const struct request *r, struct metadata stored);
 
-/* Checks whether the caller may read (S_IROTH) or write (S_IWOTH) a directory's data, in the cases
- * that the kernel's own check lets through. Returns 0, EACCES or EPERM. */
+/* Checks whether the caller may read (S_IROTH) or write (S_IWOTH) the data of a directory's znode.
+ * This adds the restrictions that the kernel's own permission check misses. Returns 0, EACCES or
+ * EPERM. */
 int access_check_data(const struct request *r, const struct inode *dir, unsigned wanted);
 
 /* Returns the nearest ancestor directory of the inode whose mode must be read from the server

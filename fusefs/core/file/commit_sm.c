@@ -3,9 +3,9 @@
 
 #include <zookeeper/zookeeper.h>
 
-/* Chooses to send the setData, unless writing is forbidden or the file has been deleted. A znode
- * that now has a deleted file's name is a different file. Its version numbers start again at 0, and
- * could happen to match the version that this commit expects. */
+/* Chooses to send the setData, unless writing is forbidden or the file has been deleted. A deleted
+ * file must not be written, because a new znode may have taken its name. The new znode's version
+ * starts again at 0, and could happen to match the version that the setData expects. */
 static void set(const struct commit_event *ev, struct commit_actions *out)
 {
     if (ev->is_forbidden) {

@@ -20,8 +20,9 @@
 enum { COMMIT_TRIES_MAX = 1000 };
 
 enum commit_action {
-    COMMIT_ACTION_END, /* finish the commit with the result in rc */
-    /* Wait until the handle's commit in flight has ended, and then start this commit again. */
+    COMMIT_ACTION_END, /* finish the save with the result in rc */
+    /* Wait until the handle's current save to ZooKeeper has ended, and then start this save
+     * again. */
     COMMIT_ACTION_WAIT,
     /* Wait until another append to the file has ended, and then read the znode's value. */
     COMMIT_ACTION_WAIT_TURN,
@@ -31,28 +32,30 @@ enum commit_action {
 
 struct commit_sm {
 
-    /* Appends to a file run one at a time. This flag is true if the commit is the running append,
-     * is queued as an append, or does not need to queue. */
+    /* True if this save need not join the queue of appends to the file, which run one at a time.
+     * The save is then already running, is already in that queue, or is exempt from queueing. */
     bool has_turn;
-    /* The commit only stores appended lines, so it has nothing to do if the file has been
+    /* This save only stores appended lines, so it has nothing to do if the file has been
      * truncated. */
     bool only_adds;
     int tries;
 };
 
 struct commit_event {
-    /* The action that has completed (READ or SET), or END if the commit is only starting. */
+    /* The action that has completed (COMMIT_ACTION_READ or COMMIT_ACTION_SET), or COMMIT_ACTION_END
+     * if the save is only starting. */
     enum commit_action answered;
     int rc;
     /* The remaining fields describe the handle and the file at the time of the event. */
-    bool is_busy;      /* another commit of the same handle is in flight */
+    bool is_busy;      /* another save of the same handle is in flight */
     bool is_clean;     /* there are no changes to store */
-    bool is_forbidden; /* the handle's lock is lost or in doubt, or it has failed with EIO */
+    bool is_forbidden; /* the handle's lock is or may be lost, or the handle has failed with EIO */
     bool is_change;
     bool is_appending; /* another append to the file is in progress */
     bool has_data;     /* the znode's value is cached */
     bool is_gone;      /* the file has been deleted */
-    /* After a version conflict, the edit has been adapted to the znode's current version. */
+    /* After a version conflict, the handle's changes have been adapted to the znode's current
+     * value, so they can be sent again. */
     bool is_rebased;
 };
 
@@ -61,7 +64,8 @@ struct commit_actions {
     int rc; /* for COMMIT_ACTION_END: ZOK or the error */
 };
 
-/* Handles the event, and stores the commit's next action in *out. */
+/* Advances the state machine of a save to ZooKeeper by one event, and stores the next action in
+ * *out. */
 void commit_step(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out);
 
 #endif

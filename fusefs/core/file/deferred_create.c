@@ -51,7 +51,8 @@ struct deferred_create {
     struct value *value;
     struct ACL_vector acl;    /* owned; the znode's ACL, or empty for the mount's default ACL */
     struct metadata metadata; /* the znode's mode and owner, if the state is METADATA_VALID */
-    /* The znode that was read back has different metadata, or its ACL could not be read. */
+    /* The create has found an existing znode whose mode, owner or type differs from the file's, or
+     * whose ACL could not be read. */
     bool is_rival_unlike;
     bool has_acl;      /* the znode's ACL has been chosen */
     bool must_refetch; /* the znode's Stat or ACL is unknown, and must be read */
@@ -60,7 +61,8 @@ struct deferred_create {
     bool owes_acl;
     struct zk_write write;
     int tries;
-    int origins; /* How many candidates from deferred_create_origin have had their ACL read. */
+    /* The number of possible originals (deferred_create_origin) whose ACL has been read. */
+    int origins;
     struct list waiters; /* callbacks that wait for the result; see wait_queue.h */
 };
 
@@ -76,9 +78,9 @@ static bool is_new(const struct deferred_create *create)
     return create->write.change.reads_rival;
 }
 
-/* Returns true if the file's bytes are to be written into a znode that another client has created.
- * If the file has a protective ACL or metadata, that znode is replaced instead, so that the file's
- * own ACL applies to the bytes. */
+/* Returns true if another client has created the znode first, and the file's bytes are to be
+ * written into that znode. If the file has a restrictive ACL, or its own mode and owner, returns
+ * false. The znode is then replaced, so that the file's own ACL protects the bytes. */
 static bool keeps_znode(const struct deferred_create *create)
 {
     return create->znode_exists && !perms_follow_bytes(create->core, &create->acl) &&
@@ -94,9 +96,10 @@ static bool is_writing(const struct handle *h)
     return h->is_writable && !h->writer.is_flushed;
 }
 
-/* If a new file was edited in place (opened without O_TRUNC or O_APPEND) and its znode has a longer
- * value, adds the rest of that value to the file's bytes. `stat` is the znode's Stat, or NULL.
- * Returns false if memory is exhausted. */
+/* Merges a new file's bytes with the value that its znode turned out to have. If the file was
+ * opened without O_TRUNC or O_APPEND, its writes only overwrite the start of that value, so the
+ * rest of a longer value is added to the file's bytes. `stat` is the znode's Stat, or NULL. Returns
+ * false if memory is exhausted. */
 static bool rebase(const struct deferred_create *create, const struct Stat *stat)
 {
     struct draft *draft = &create->inode->memfile->draft;
@@ -114,9 +117,10 @@ static bool rebase(const struct deferred_create *create, const struct Stat *stat
     return true;
 }
 
-/* Collects the changes to the in-memory file that the new znode lacks and that no open handle will
- * store. If there are such bytes, *newer receives the file's contents. If the file's ACL must still
- * be set, it moves to create->acl. Returns false if memory is exhausted. */
+/* Collects what must still be stored after the znode of an in-memory file has been created. If the
+ * file has newer bytes and no open handle will store them, *newer receives the file's contents. If
+ * the file's ACL must still be set, the ACL is moved to create->acl. Returns false if memory is
+ * exhausted. */
 static bool take_rest(struct deferred_create *create, const struct Stat *stat, struct value **newer)
 {
     struct memfile *file = create->inode->memfile;
@@ -192,8 +196,8 @@ static void become_znode(struct deferred_create *create, const struct Stat *stat
         inode_need_local(inode)->write_error = write_error;
     }
     if (!handle_find(inode, handle_has_unstored)) {
-        /* A reader on this host may have read only part of the file, and then needs another
-         * event. */
+        /* A program on this host may have read the file before it was complete. Such a program
+         * needs another inotify event. */
         const struct finished_store store = { .began_ms = core->now.ms,
                                               .changes_bytes = true,
                                               .precedes_close = writer };
@@ -291,8 +295,9 @@ static struct failure explain(const struct deferred_create *create, int rc)
     return failure;
 }
 
-/* Handles a failed create. A scratch file stays in memory, and its create is retried later. A new
- * file is discarded, and its writer gets the error from close(2). */
+/* Handles a failed create. A scratch file (a tool's temporary file) stays in memory, and its create
+ * is retried later. Any other new file is discarded, and its writer gets the error from
+ * close(2). */
 static void note_refused(struct core *core, struct memfile *file, struct failure failure)
 {
     struct inode *inode = file->inode;
@@ -323,9 +328,9 @@ static void note_unknown(const struct deferred_create *create, struct draft *dra
     draft_on_refused(draft);
 }
 
-/* Returns true if a new file stays in memory although its create has failed. That is the case
- * during an outage if the file is still open for appending, because appends to an existing file
- * also survive an outage. */
+/* Returns true if a new file should stay in memory although its create has failed. The file stays
+ * if the cause is an outage and the file is still open for appending. This matches existing files,
+ * whose appends also survive an outage. */
 static bool keeps_log(const struct deferred_create *create, int rc)
 {
     bool is_outage = in_doubt_is_unknown(rc) || rc == ZKC_OFFLINE || rc == ZNOTREADONLY;
@@ -400,8 +405,8 @@ static void end_lost_race(struct deferred_create *create, const struct zkc_resul
     create_end(create, create->value ? ZOK : ZKC_NO_MEMORY, found->stat);
 }
 
-/* Continues a create after the read-back has found a znode with the file's name. is_ours is true if
- * that znode counts as the result of this create. */
+/* Continues a create after a read has found an existing znode with the file's name. is_ours is true
+ * if that znode counts as the result of this create. */
 static void take_found(struct deferred_create *create, const struct zkc_result *found, bool is_ours)
 {
     if (!found->value || found->stat->numChildren > 0 || ((create->flags & O_EXCL) && !is_ours)) {
@@ -416,8 +421,8 @@ static void take_found(struct deferred_create *create, const struct zkc_result *
         try_store(create);
     } else if (create->write.change.was_in_doubt && create->value->len > 0 &&
                !(create->inode->memfile && create->inode->memfile->draft.base == DRAFT_APPENDS)) {
-        /* The lost create may have stored the bytes before another client changed the znode, and
-         * the bytes must not be stored twice. */
+        /* The reply to the create was lost. The create may have stored the bytes before another
+         * client changed the znode, so fail instead of storing the bytes twice. */
         create_end(create, ZSYSTEMERROR, NULL);
     } else {
         end_lost_race(create, found);
@@ -485,9 +490,9 @@ static char *origin_path(const struct deferred_create *create)
                                   create->origins);
 }
 
-/* Handles the ACL of a file of which the scratch file may be a copy. The copy must not be readable
- * by more clients than the original, so it inherits that ACL. If there are two candidates, the more
- * restrictive ACL is used. */
+/* Handles the reply with the ACL of a possible original of this scratch file (a tool's temporary
+ * copy). The copy inherits that ACL, because it must not be readable by more clients than the
+ * original. If there are two possible originals, the more restrictive ACL is used. */
 static void on_origin_acl(void *arg, const struct zkc_result *result)
 {
     struct deferred_create *create = arg;
@@ -513,8 +518,8 @@ static void on_origin_acl(void *arg, const struct zkc_result *result)
     }
 }
 
-/* Requests the ACL of the next file of which the scratch file may be a copy. Returns false if there
- * are no more candidates. */
+/* Requests the ACL of the next possible original of this scratch file (a tool's temporary copy).
+ * Returns false if there are no more candidates. */
 static bool read_origin_acl(struct deferred_create *create)
 {
     char *path = origin_path(create);
@@ -711,8 +716,8 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
     }
     bool edits = file->draft.base == DRAFT_EDITS;
     if (op->kind == OP_WRITE) {
-        /* A write beyond the end leaves a gap, which an existing znode's bytes would have to
-         * fill. */
+        /* A write beyond the end of the file leaves a gap. If the znode already exists, its bytes
+         * must fill that gap. */
         return edits && (size_t)op->offset > file->draft.len;
     }
     return file->draft.len == 0 &&

@@ -58,10 +58,10 @@ bool deferred_create_is_sent(const struct inode *inode);
 /* Returns an in-memory file in the directory whose create request is in flight, or NULL. */
 struct inode *deferred_create_find_sent(const struct core *core, const struct inode *dir);
 
-/* Turns an in-memory file into a znode after a request from another module has stored the file's
- * bytes, as they were at the last call of draft_on_sent. take_acl is the ACL with which that
- * request created the znode. It is empty if the default ACL was used, or if the znode already
- * existed. */
+/* Turns an in-memory file into a znode after another module has stored the file in ZooKeeper. The
+ * stored bytes are those that the file had at the last call of draft_on_sent. take_acl is the ACL
+ * with which the other module created the znode. It is empty if the default ACL was used, or if the
+ * znode already existed. */
 void deferred_create_note_stored(struct core *core, struct inode *inode,
                                  struct ACL_vector *take_acl);
 
@@ -69,16 +69,16 @@ void deferred_create_note_stored(struct core *core, struct inode *inode,
  * of the open(2) that created the file. */
 void deferred_create_add(struct core *core, struct inode *inode, int flags);
 
-/* Restores the deferred create of a new file after a takeover. If the previous daemon had already
- * sent the create request, its outcome is unknown, and this function starts to determine it
+/* Restores the deferred create of a new file from the previous daemon's state. If that daemon had
+ * already sent the create request, the outcome is unknown, and this function starts to determine it
  * immediately. */
 void deferred_create_resume(struct core *core, struct inode *inode, int flags, bool was_sent);
 /* Returns the flags of the open(2) that created the new file, or 0 if the file has no pending
  * create. */
 int deferred_create_flags(const struct memfile *file);
-/* Returns true if this operation on a new file depends on the file's existing contents. The
- * operation then needs the znode, because another client may have created it first with other
- * contents. */
+/* Returns true if this operation forces the znode of a new file to be created now. That is the case
+ * if the operation depends on the file's existing contents, because another client may have created
+ * the znode first, with other contents. */
 bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op);
 
 /* Returns true if the create request for a new file in dir, opened with these flags, can be
@@ -114,14 +114,14 @@ struct inode *deferred_create_find_untried(struct core *core);
  * ZOK, ZNOAUTH or ZKC_NO_MEMORY, like perms_copy_acl. */
 int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out);
 
-/* Returns the path of an original file of which a scratch file with this name may be a copy.
- * `index` selects among the candidates, starting at 0. Returns NULL if there is no such candidate.
- * The caller frees the path. */
+/* Guesses from the name of a scratch file (a tool's temporary file) which file it is a copy of, and
+ * returns that file's path. `index` selects among the candidates, starting at 0. Returns NULL if
+ * there is no such candidate. The caller frees the path. */
 char *deferred_create_origin(const struct core *core, const struct inode *dir, const char *name,
                              int index);
 
-/* Returns how many bytes larger a create request with this ACL is than a setData request with the
- * same value. */
+/* Returns the number of bytes by which a create request with this ACL exceeds a setData request
+ * with the same value. */
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl);
 
 /* ---- for writeback_timer.c ------------------------------------------------------------------- */

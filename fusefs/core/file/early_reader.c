@@ -14,12 +14,12 @@
 
 /* ---- waiting for a store --------------------------------------------------------------------- */
 
-/* The longest time that a reader waits for a commit. It counts from the start of the commit, so
- * that an unresponsive server does not delay every call. */
+/* The longest time that a reader waits for a file to be saved to ZooKeeper. The time counts from
+ * the start of the save, so that an unresponsive server does not delay every call. */
 enum { WAIT_MS = 250 };
 
-/* The readers that wait for one commit. The timer's callback frees this struct, because a timer
- * cannot be cancelled. */
+/* The readers that wait for one save to ZooKeeper. The timer's callback frees this struct, because
+ * a timer cannot be cancelled. */
 struct store_wait {
     struct handle *writer; /* the handle that is being stored, or NULL once the wait has ended */
     struct list waiters;   /* the callbacks of the waiting readers; see wait_queue.h */
@@ -124,11 +124,15 @@ static bool is_dirty(const struct handle *h)
     return h->draft.is_dirty;
 }
 
-/* Decides whether a save needs a late ATTRIB event, and if so sets the time at which the event is
- * due. A late ATTRIB can itself make a watcher drop the events of the next save, so a save that
- * closely follows also gets a late ATTRIB. This second event has a longer pause, so that it
- * outlasts a periodic writer. The second event does not cause a third, which would keep a loop
- * running that rewrites the file it watches. */
+/*
+ * Returns true if a save must be followed by a delayed inotify ATTRIB event, and sets the time at
+ * which that event is due.
+ *
+ * A delayed ATTRIB can itself make a watcher drop the events of the next save. A save that closely
+ * follows one therefore gets a second delayed ATTRIB. The second has a longer delay, so that it
+ * comes after a periodic writer has stopped. There is no third, because it would endlessly restart
+ * a script that rewrites the file it watches.
+ */
 static bool plan_late_attrib(struct late_attrib *late, bool was_seen, int64_t began_ms,
                              int64_t now_ms)
 {
@@ -153,8 +157,8 @@ void early_reader_notify(struct core *core, struct inode *inode, struct finished
     const struct cache *cache = &core->cache;
     struct inode_local_writes *local = inode_need_local(inode);
     bool was_seen = local->read_early || local->early_stat != 0;
-    /* If the bytes are unchanged, another event could endlessly restart a loop that rewrites the
-     * file it watches. */
+    /* Only a save that changes the bytes counts. Otherwise the extra event could endlessly restart
+     * a script that rewrites the file it watches. */
     bool is_changed = store.changes_bytes && inode->kind == INODE_FILE;
     /* A second CLOSE_WRITE would make a watcher run its job twice, so the mount raises CLOSE_WRITE
      * (CHANGE_DATA) only if the kernel is not going to raise it. */

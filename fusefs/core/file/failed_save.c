@@ -13,9 +13,9 @@ static void set_mark(struct inode *node, int err)
     dirty_note(&node->dirty);
 }
 
-/* Records the error in the inode if the failed save has left the file empty. The next version of
- * the znode clears this mark (inode_set_stat). ESTALE sets no mark, because the empty value was
- * then written by another client. */
+/* Records the error in inode_local.save_error if the failed save has left the file empty.
+ * inode_set_stat clears the error when the znode next changes. ESTALE is not recorded, because it
+ * means that another client has written the empty value. */
 static void mark_if_left_empty(const struct handle *h, int err)
 {
     struct inode *node = h->node;
@@ -60,8 +60,8 @@ void failed_save_on_close(struct handle *h, uint64_t owner)
     if (owner != 0 && h->opener.failed_writer == owner) {
         handle_drop_truncation(h);
     } else if (inode_local(h->node)->save_error) {
-        /* The file is now being emptied on purpose. Clear the mark immediately, because a rename
-         * can arrive before the truncation is stored. */
+        /* The file is now being emptied on purpose. Clear the recorded save error immediately,
+         * because a rename can arrive before the truncation is stored. */
         set_mark(h->node, 0);
     }
 }

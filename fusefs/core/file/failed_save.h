@@ -22,11 +22,16 @@ struct inode;
 /* Records that the bytes written through the handle could not be stored. err is the errno. */
 void failed_save_note(const struct handle *h, int err);
 
-/* Discards the handle's pending O_TRUNC if the closing process has failed to save the file through
- * another handle. This check waits for the close because, for a process outside the daemon's PID
- * namespace, only the close reveals the lock owner that identifies the process. Any other pending
- * truncation empties the file on purpose, and so allows renaming the file again. Call this function
- * before the close stores the file. */
+/*
+ * Discards the handle's pending O_TRUNC if the closing process has failed to save the file through
+ * another handle. Call this function before the close stores the file.
+ *
+ * The check is made at the close because only the close reveals the FUSE lock owner, which
+ * identifies a process outside the daemon's PID namespace.
+ *
+ * If the truncation is not discarded, the program is emptying the file on purpose. A rename of the
+ * empty file is then allowed again.
+ */
 void failed_save_on_close(struct handle *h, uint64_t owner);
 
 /* Returns the errno of a failed save if that save has left `source` empty and renaming it would

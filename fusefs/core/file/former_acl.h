@@ -38,7 +38,7 @@ enum { FORMER_ACL_BYTES_MAX = 16 << 20 };
 
 struct former_acl {
     struct hlink by_path;
-    uint64_t id; /* identifies this record in the state saved for a takeover */
+    uint64_t id; /* identifies this record in the state that is saved for the next daemon */
     struct dirty_mark dirty;
     struct list link; /* in former_acls.all */
     /* Owned; the ACL as the server returned it, possibly with masked digests. It is empty if the
@@ -93,19 +93,20 @@ bool former_acl_can_be_kept(const struct former_acl *former);
  * ACL. Returns ZNOAUTH. */
 int former_acl_refuse(struct core *core, const char *path);
 
-/* Replaces the grants in *acl, with which a znode is about to be created at path, by the grants
- * that are remembered for that path. An empty *acl stands for the option acl=. If *acl has
- * protective grants of its own, and the remembered grants would allow more, *acl is left unchanged.
+/* Gives a znode that is about to be created at path the remembered ACL of the removed file with
+ * that path, by replacing the grants in *acl. An empty *acl stands for the ACL from the option
+ * acl=. *acl is left unchanged if it is restrictive itself and the remembered ACL would allow more.
  * Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
 int former_acl_apply(struct core *core, const char *path, struct ACL_vector *acl);
 
-/* Replaces *out with the grants that are remembered for the path, plus an entry for the metadata if
- * the metadata is valid. *out is empty if nothing is remembered. Returns ZOK, ZNOAUTH or
- * ZKC_NO_MEMORY. */
+/* Builds in *out the ACL for a new znode at path, from the remembered ACL of the removed file with
+ * that path. If `metadata` is valid, adds the entry that stores the mode and owner. *out is empty
+ * if no ACL is remembered. Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
 int former_acl_of_new(struct core *core, const char *path, const struct metadata *metadata,
                       struct ACL_vector *out);
 
-/* Appends the remembered ACL to the takeover log, as a RECORD_FORMER_ACL. */
+/* Appends the remembered ACL, as a RECORD_FORMER_ACL, to the log of state that is saved for the
+ * next daemon. */
 void former_acl_save(const struct former_acl *former, struct record_log *log);
 /* Restores a remembered ACL from a RECORD_FORMER_ACL. Returns false if the record is damaged. */
 bool former_acl_restore(struct core *core, struct record *r);

@@ -98,8 +98,9 @@ bool handle_start_over(struct handle *h)
     return handle_is_cached(h);
 }
 
-/* Returns true if h is writable, and the file's latest version directly follows the version that h
- * holds and has the same bytes, as after touch(1). */
+/* Returns true if h is writable and the file has only been touched since h got its version. That
+ * means that the znode's version has increased by one while its bytes are unchanged, as after
+ * touch(1). */
 static bool is_touched(const struct handle *h)
 {
     const struct value *now = h->node->value;
@@ -122,9 +123,9 @@ void handle_outdate_readers(const struct core *core, struct inode *inode)
     }
 }
 
-/* Returns true if a read at this offset continues a pass (a read of one version of the file from
- * start to end). The offset says nothing for a handle that uses the page cache, because the kernel
- * then reads whole pages in any order. */
+/* Returns true if a read at this offset continues an unfinished read-through of the file, and so
+ * must see the same version as the earlier reads. The offset is ignored for a handle that uses the
+ * page cache, because the kernel then reads whole pages in any order. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
     return h->cached ? h->core->compat->is_in_cached_pass(h)

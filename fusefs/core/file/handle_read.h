@@ -31,8 +31,8 @@ struct handle_reader {
     bool has_filled_pages;
     /* The file's state at the last read or at the open, for poll(2). See notify/poll.h. */
     int64_t seen;
-    /* The number of the last lock that reads through this handle have taken into account. See
-     * lock/lockers.h. */
+    /* The sequence number of the latest file lock that reads through this handle have taken into
+     * account. See lock/lockers.h. */
     uint64_t last_lock;
 };
 
@@ -48,9 +48,9 @@ bool handle_is_stranded(const struct handle *h);
  * draft (write buffer). */
 bool handle_is_old(const struct handle *h);
 
-/* Returns true if the handle holds an outdated version of the file, and a read at offset 0 would
- * still return that version. This happens just after the open (pass.h), and when no newer version
- * is available (handle_is_stranded). */
+/* Returns true if a read at offset 0 would return an outdated version of the file. This happens
+ * just after the open, when the handle keeps the version that it opened (pass.h). It also happens
+ * when no newer version is available (handle_is_stranded). */
 bool handle_is_unread_stale(const struct handle *h);
 
 /* Returns true if the handle's version of the file is a prefix of the latest version. A reader can
@@ -74,17 +74,19 @@ void handle_take_present(struct handle *h);
  * invalidate the kernel's cached pages. */
 bool handle_start_over(struct handle *h);
 
-/* Notifies the file's open handles that this host has stored the file. Any local reader may know
- * about that write, so a handle that has not been read yet must start with the new version. */
+/* Notifies the file's open handles that this host has stored the file. Any program on this host may
+ * know about that write. The first read through each handle must therefore return the new
+ * version. */
 void handle_outdate_readers(const struct core *core, struct inode *inode);
 
 /* Returns true if the handle must switch to the latest version of the file before it serves a read
  * at this offset. */
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms);
 
-/* Switches the handle to the in-memory file that its unlinked file has become (orphan.h). `whole`
- * has the bytes of the in-memory file. A handle that is partway through an older version keeps that
- * version until it has finished reading it, unless that version is a prefix of `whole`. */
+/* Makes the handle read from memory after its file has been unlinked while open (orphan.h). `whole`
+ * holds the contents that are kept in memory. If the reader is partway through an older version of
+ * the file, it finishes that version first. It switches immediately if the older version is a
+ * prefix of `whole`. */
 void handle_share(struct handle *h, const struct value *whole, int64_t now_ms);
 
 /* Gives a read-only handle a private copy of the draft (write buffer) that it is reading. The

@@ -38,9 +38,9 @@ struct pass {
 /* Returns true if a read at this offset must be served from the version of the file that the reader
  * already holds, and not from the latest version. */
 bool pass_goes_on(const struct pass *p, size_t offset, int64_t now_ms);
-/* Returns true if a reader at this offset that queries the file's size must get the size of the
- * version that it holds, which is len. A reader that has reached the end of its version gets the
- * latest size instead, because it wants to know whether the file has grown. */
+/* Returns true if a stat by a reader at this offset must report len, the size of the version of the
+ * file that is being read. A reader that has reached the end of that version gets the latest size
+ * instead, so that it can see whether the file has grown. */
 bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t now_ms);
 /* Returns true if a read at this offset continues the previous read. The offset may lie within the
  * previous read's range, because a shell seeks back to the end of the line that it has consumed. */

@@ -133,9 +133,10 @@ static bool surely_allows(const struct request *r, const struct inode *inode, in
     return posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
-/* The kernel discards the attributes in a reply if the request overlaps an invalidation, and then
- * checks permissions against the mode that it had before. The kernel's mode therefore counts as
- * current only if attributes were sent after the ESTALE, and no invalidation has followed. */
+/* The kernel discards the attributes in a reply if the request overlaps an invalidation. It then
+ * keeps checking permissions against the old mode. The mode in the kernel therefore counts as
+ * current only if the mount has sent attributes since it failed the open with ESTALE, and no
+ * invalidation has followed. */
 bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count)
 {
     struct inode_metadata *m = &inode->metadata;
@@ -170,8 +171,9 @@ void posix_note_attributes_set(struct inode *inode)
     }
 }
 
-/* A RENAME proves that the kernel has the mode from an earlier reply to SETATTR. The kernel always
- * applies such a reply while it holds the inode's lock, and a rename needs that lock. */
+/* A RENAME request proves that the kernel has applied the mode from an earlier reply to SETATTR.
+ * The kernel holds the inode's lock until it has applied such a reply, and a rename needs the same
+ * lock. */
 void posix_note_rename(struct inode *source)
 {
     if (source && source->metadata.kernel == KERNEL_MODE_SET) {

@@ -83,7 +83,7 @@ bool append_writeback_has_lines(const struct core *core)
 
 struct flush {
     struct core *core;
-    /* The number of creates or commits in flight, plus one while they are being started. */
+    /* The number of creates or saves in flight, plus one while they are being started. */
     unsigned pending;
     void (*done)(void *arg);
     void *arg;
@@ -188,8 +188,8 @@ static void on_time(void *arg, bool is_due)
 void writeback_timer_schedule(struct core *core, int64_t delay_ms)
 {
     struct writeback_timer *c = core->writeback;
-    /* Each round of the timer visits every in-memory file. The minimum delay grows with the number
-     * of those files, which limits the share of CPU time that the rounds take. */
+    /* Each time the timer fires, it visits every in-memory file. The minimum delay therefore grows
+     * with the number of those files, which limits the share of CPU time that the timer takes. */
     int64_t spacing_ms = (int64_t)(core->cache.table.memfile_count / FILES_PER_MS);
     if (delay_ms < spacing_ms) {
         delay_ms = spacing_ms;

@@ -23,8 +23,8 @@ struct writeback_timer {
     /* Monotonic time at which the earliest timer fires, or INT64_MAX if no timer is running. */
     int64_t due_ms;
     unsigned queries; /* the number of queries of /proc that are in flight */
-    /* The thread that was queried last in this round. Remembering it avoids repeated queries,
-     * because consecutive files usually have the same creator. */
+    /* The thread whose liveness was queried last since the timer fired. Remembering it avoids
+     * repeated queries, because consecutive files usually have the same creator. */
     pid_t last;
 };
 
@@ -54,8 +54,8 @@ void append_writeback_flush(struct core *core, void (*done)(void *arg), void *ar
  * writes that are due until the result has arrived. */
 void writeback_timer_query(struct core *core, pid_t thread);
 
-/* Starts all remaining background writes, and emits ACTION_DRAINED once they have finished. The
- * core calls this function after each step during shutdown. */
+/* Starts all remaining background writes, and emits ACTION_DRAINED once they have finished. During
+ * shutdown, mount_step calls this function after each event. */
 void writeback_timer_drain(struct core *core);
 
 #endif

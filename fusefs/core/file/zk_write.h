@@ -4,15 +4,9 @@
 
 /*
  * This module follows one ZooKeeper write until its outcome is known, even if the connection is
- * lost before the reply arrives. In that case it reads the znode back, and in_doubt.h decides
- * whether the write was applied or must be sent again.
- *
- *      send --reply--> done
- *        ^     |         ^
- *        |   lost        | applied, refused or unknown
- *        |     v         |
- *        +-- read back --+
- *     not applied
+ * lost before the reply arrives. In that case it reads the znode back, and in_doubt.h decides what
+ * has happened. If the write was not applied, it is sent again. If it was applied or refused, or if
+ * the outcome remains unknown, the `done` callback receives that result.
  */
 #include <stdbool.h>
 
@@ -25,7 +19,8 @@ struct zk_write_outcome {
     /* ZOK, the error with which the write failed, or ZSYSTEMERROR if the outcome is unknown. */
     int rc;
     const struct zkc_result *reply; /* the last reply that was received */
-    bool is_read_back;              /* `reply` belongs to the read-back, and not to the write */
+    /* `reply` is the reply to the read that checked the write's outcome, and not to the write. */
+    bool is_read_back;
 };
 
 /*
