@@ -55,8 +55,8 @@ static struct inode *find_successor(const struct core *core, const struct inode 
                                                                                            : NULL;
 }
 
-/* Looks for the backup of a deleted file. Returns the latest recent write, up to last_zxid, that
- * gave a sibling the deleted file's length, or NULL. Empty files do not count as evidence. */
+/* Looks for the backup of a deleted file, which is a recently written sibling with the same length.
+ * Returns the latest such write up to last_zxid, or NULL. Empty files do not count as backups. */
 static const struct recent_change *
 find_candidate(const struct core *core, const struct rename_end *deletion, int64_t last_zxid)
 {
@@ -95,9 +95,10 @@ static bool is_recreated(const struct core *core, const struct rename_end *delet
     return false;
 }
 
-/* Returns true if a save seems to be half done: the old backup has been replaced, and no file has
- * been created in the directory since. rsync and vim delete the old backup before they rename the
- * file, which hides the transaction of the rename from this mount. */
+/* Returns true if another host seems to be in the middle of saving a file with a backup. That means
+ * that the old backup has been replaced, and no file has been created in the directory since. rsync
+ * and vim delete the old backup before they rename the file, so this mount cannot tell which
+ * transaction made the rename. */
 static bool is_half_saved(const struct core *core, const struct rename_end *deletion,
                           const struct recent_change *candidate)
 {

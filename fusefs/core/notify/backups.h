@@ -4,10 +4,10 @@
 
 /*
  * Detects that another host has saved a file with a backup, that is, by renaming f to f.bak and
- * then creating a new f. If this mount reads the directory only after both steps, it cannot
- * determine which transaction deleted f, and so it cannot recognize the rename in the usual way
- * (renames.h). It would raise an inotify DELETE event, after which some watchers stop watching the
- * file.
+ * then creating a new f. This mount may read the directory only after both operations. It then
+ * cannot determine which transaction deleted f, and so cannot recognize the rename in the usual way
+ * (renames.h). Without this module, the mount would raise an inotify DELETE event, after which some
+ * watchers stop watching the file.
  *
  * This module infers the rename from a sibling file that received the old file's bytes just before
  * the new file was created. If the mount has not cached both values, it requires instead that the
@@ -49,13 +49,14 @@ void backups_note(struct core *core, const struct rename_end *e);
  * creates a new file in that way, with O_EXCL. */
 bool backups_was_just_created_empty(const struct core *core, const struct inode *file);
 
-/* Returns true if the deletion's event should wait for more evidence of a save with a backup:
- * either for the new file to appear, or for a znode's value, which this function then requests. */
+/* Returns true if the inotify event for a deletion should be delayed, because another host may be
+ * saving the file by renaming it to a backup. The event then waits either for the new file to
+ * appear, or for a znode's value, which this function requests. */
 bool backups_prepare(struct core *core, const struct rename_end *deletion);
 
-/* Returns true if the deletion should be reported as a rename, because a new file has replaced the
- * deleted file in a save with a backup. If the option announce= selects MOVED_FROM events, any new
- * file of the same name is enough. */
+/* Returns true if the deletion should be reported as a rename, because another host has renamed the
+ * file to a backup and created a new file in its place. If the option announce= selects MOVED_FROM
+ * events, any new file of the same name is enough. */
 bool backups_is_saved(const struct core *core, const struct rename_end *deletion);
 
 #endif

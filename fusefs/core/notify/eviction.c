@@ -16,7 +16,7 @@
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/options/options.h"
 
-/* The number of inodes that eviction examines in one step of the core. */
+/* The number of inodes that eviction examines in one call of mount_step. */
 enum { SLICE = 1000 };
 
 /* The heap is trimmed TRIM_DELAY_MS after at least TRIM_BYTES have been freed. */
@@ -37,8 +37,8 @@ void eviction_stop(struct core *core)
 
 static bool hold(struct eviction *i, struct inode *inode);
 
-/* Releases the next batch of the inodes that the previous round held. Returns true when all of them
- * have been released. */
+/* Releases the next batch of the inode references that the previous eviction round has taken.
+ * Returns true when all of them have been released. */
 static bool release_some(struct core *core, struct eviction *i)
 {
     for (size_t end = i->next + SLICE; i->next < i->old_count && i->next < end; i->next++) {
@@ -61,8 +61,9 @@ static bool release_some(struct core *core, struct eviction *i)
     return true;
 }
 
-/* Takes a reference to the inode, so that it stays cached until the next round. Returns false if
- * memory is short; a znode that is evicted as a result is read again when it is needed. */
+/* Takes a reference to the inode, so that it stays cached until the next eviction round. Returns
+ * false if memory is short. The znode may then be evicted early, and is read again when it is
+ * needed. */
 static bool hold(struct eviction *i, struct inode *inode)
 {
     if (i->count == i->cap) {
@@ -132,12 +133,14 @@ void eviction_run(struct core *core)
         i->phase = EVICTION_RELEASING;
         i->old_count = i->count;
         i->is_full = core->cache.table.count > EVICTION_KNOWN_MAX;
-        if (i->old_count > 0 && i->is_full) { /* otherwise this round evicts no idle file */
+        /* Protect the recently used files only if this eviction round can remove idle files, which
+         * requires a full cache and references from the previous round. */
+        if (i->old_count > 0 && i->is_full) {
             hold_recent(core, i);
         }
     } else if (i->phase == EVICTION_RESTING) {
-        /* Skip this round: while the mount is disconnected, the cache is all that programs can
-         * read. */
+        /* Skip this eviction round, because programs can read only from the cache while the mount
+         * is disconnected. */
         eviction_start(core);
     } else if (i->phase == EVICTION_RELEASING && release_some(core, i)) {
         i->phase = EVICTION_HOLDING;

@@ -5,18 +5,17 @@
 /*
  * Evicts unused znodes from the mount's cache, so that a nightly find or updatedb does not leave
  * two watches per znode on the servers. Only the kernel knows which dentries are in use, and it
- * keeps unused dentries until memory is short. Eviction therefore runs in rounds, one per
- * idle_time=. A round makes the kernel drop every dentry that is not pinned by an open file, an
- * inotify watch, a working directory or a mount. This module holds a reference to their inodes for
- * one more round, during which a lookup needs no ZooKeeper request:
+ * keeps unused dentries until memory is short.
  *
- *   looked up --> known to the kernel --round--> held here --round--> freed, and unwatch.h
- *                         ^                          |                removes the watches
- *                         +------ looked up again ---+
+ * Eviction therefore runs in rounds, one per idle_time=. A round makes the kernel drop every dentry
+ * that is not pinned by an open file, an inotify watch, a working directory or a mount. This module
+ * keeps the inodes of those dentries for one more round, during which a lookup needs no ZooKeeper
+ * request. An inode that has not been looked up by then is freed, and unwatch.h removes its
+ * watches.
  *
- * While the cache has at most EVICTION_KNOWN_MAX znodes, only busy znodes, which change often
- * without being used, are evicted (refetch.h). In a larger cache, up to that number of the most
- * recently used files with cached values stay, so that they can be read during an outage.
+ * While the cache has at most EVICTION_KNOWN_MAX znodes, only those that change often without being
+ * used are evicted (refetch_is_busy). A larger cache keeps up to EVICTION_KNOWN_MAX of the most
+ * recently used files with cached values, so that they can be read during an outage.
  *
  * ACTION_SHRINK needs privileges. In an ordinary user's mount, dentries therefore stay until the
  * kernel drops them by itself.
@@ -31,7 +30,7 @@ struct inode;
 enum { EVICTION_KNOWN_MAX = 10000 };
 
 struct eviction {
-    /* The phase of the current eviction round, which takes many steps of the core. */
+    /* The phase of the current eviction round, which is spread over many calls of mount_step. */
     enum { EVICTION_RESTING, EVICTION_RELEASING, EVICTION_HOLDING } phase;
     /* The monotonic time at which eviction next has work, or INT64_MAX if eviction is off. */
     int64_t due_ms;
@@ -52,12 +51,12 @@ struct eviction {
 /* Schedules the next eviction round for idle_time= from now, unless eviction is off. */
 void eviction_start(struct core *core);
 
-/* Performs the next step of an eviction round, if a step is due. Call it on a notifier thread,
- * while the event helper is idle. */
+/* Performs the next small part of the cache eviction, if one is due. Call it on a notifier thread,
+ * while the helper process that raises inotify events is idle. */
 void eviction_run(struct core *core);
 
-/* Schedules a trim of the heap once closed files have freed enough memory. Call it at the end of
- * each step of the core. */
+/* Schedules the return of free heap memory to the system, once closed files have freed enough of
+ * it. Call it at the end of each call of mount_step. */
 void eviction_trim(struct core *core);
 
 /* Stops eviction. The inodes that it still holds are freed later, together with the inode table. */

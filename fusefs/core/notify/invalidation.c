@@ -15,8 +15,9 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
-/* Limits on the attribute invalidations that one step sends: BATCH_MAX for invalidation_send, on a
- * notifier thread, and QUICK_MAX for invalidation_send_quick, on any thread. */
+/* The most attribute invalidations that one call sends. BATCH_MAX applies to invalidation_send,
+ * which runs on a notifier thread. QUICK_MAX applies to invalidation_send_quick, which runs on any
+ * thread. */
 enum { BATCH_MAX = 256, QUICK_MAX = 16 };
 
 struct invalidation {
@@ -111,10 +112,11 @@ static bool is_attr_only(const struct invalidation *item)
 static void invalidate_inode(struct core *core, struct inode *inode, unsigned stale)
 {
     bool drops_pages = stale & STALE_PAGES;
-    /* After a local change, readers advance to the new version only if the file is being polled.
-     * Readers that use the page cache keep their pages: the kernel requests the size before each of
-     * their reads, and a reader that has just received the old size would otherwise combine it with
-     * new pages. */
+    /* Switch readers to the file's new version if STALE_DATA is set. A local change may set only
+     * STALE_ATTR, and then switches them only if the file is being polled. The switch does not drop
+     * the pages of readers that use the page cache. The kernel requests the size before each of
+     * their reads, so a reader that has just received the old size would combine it with new
+     * pages. */
     if ((stale & STALE_DATA) || ((stale & STALE_ATTR) && handle_find(inode, handle_is_polled))) {
         page_cache_advance_readers(inode);
         drops_pages = drops_pages || !handle_find(inode, handle_is_cached);
@@ -144,8 +146,8 @@ static void begin(struct core *core, struct inode *inode)
     if ((stale & STALE_SIZE) || is_read_anew) {
         kernel_size_raise(core, inode);
     }
-    /* Skip the entry if this host has deleted it. The name may now belong to a new directory, which
-     * would lose its path if its entry were invalidated. */
+    /* Do not invalidate a directory entry that this host has deleted. The name may now belong to a
+     * new directory, and the invalidation would leave that directory without a path. */
     if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode_is_unlinked_here(inode)) {
         invalidate_entry(core, inode);
     }

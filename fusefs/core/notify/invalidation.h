@@ -5,17 +5,14 @@
 /*
  * Invalidates the attributes, pages and directory entries that the kernel has cached. An
  * invalidation can block on a FUSE request that is waiting for the daemon, so invalidations are
- * queued, and a notifier thread sends them in order (mount.h). Inotify events (notify.h), lock
- * grants and service registrations wait for earlier invalidations by putting a callback, shown in
- * brackets, into the same queue:
+ * queued, and a notifier thread sends them in order (mount.h).
  *
- *   change --+--> invalidations:  a  b  [grant]  c  [raise]
- *            |                                        ^
- *            +--> events:  the oldest event ----------+
+ * Inotify events (notify.h), lock grants and registrations in .zk/service must wait for earlier
+ * invalidations. They do so by putting a callback into the same queue.
  *
- * An invalidation never waits for a queued event. However, if the event helper has just received a
- * reply with a file's old size, the file's invalidation waits until the kernel has applied that
- * reply.
+ * An invalidation never waits for a queued event. It can wait for the helper process that raises
+ * the events, however. If that process has just received a reply with a file's old size, the file's
+ * invalidation waits until the kernel has applied the reply.
  *
  * An inode is in the queue at most once, except that invalidation_first can leave the inode's
  * earlier item in the queue with nothing to send.
@@ -43,8 +40,8 @@ void invalidations_init(struct invalidations *all);
  * parts that the kernel cannot have cached. */
 void invalidation_add(struct core *core, struct inode *inode, unsigned stale);
 
-/* Calls fn in a later step of a notifier thread, once the invalidations that are queued now have
- * been sent. */
+/* Has a notifier thread call fn later, once the invalidations that are queued now have been
+ * sent. */
 void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id);
 
 /* Puts an invalidation of the inode at the front of the queue, followed by a call of fn. The
@@ -57,12 +54,14 @@ void invalidation_first(struct core *core, struct inode *inode, unsigned stale, 
 /* Returns true if invalidation_send has work to do. */
 bool invalidation_is_due(const struct core *core);
 
-/* Sends the oldest invalidations, or calls the callback if that is the oldest item. Call it on a
- * notifier thread. During shutdown, it discards invalidations instead of sending them. */
+/* Sends the oldest queued invalidations to the kernel. If the oldest item in the queue is a
+ * callback, calls that callback instead. Call this function on a notifier thread. During shutdown,
+ * it discards invalidations instead of sending them. */
 void invalidation_send(struct core *core);
 
 /* Sends the oldest invalidations if the queue is short and they cannot block, which is typical
- * after local writes. Any thread may call it in a step, which avoids waking a notifier thread. */
+ * after local writes. Any thread may call this function from mount_step, which avoids waking a
+ * notifier thread. */
 void invalidation_send_quick(struct core *core);
 
 /* Discards all queued invalidations and calls the queued callbacks. Call it after the notifier

@@ -19,8 +19,9 @@ static bool needs_pages(const struct handle *h)
            page_cache_may_revert(h);
 }
 
-/* Returns true if readers of the file get the value that is stored in ZooKeeper. If they get bytes
- * that are only in memory, the kernel's size already follows the writes of those bytes. */
+/* Returns true if readers of the file get the value that is stored in ZooKeeper. Otherwise they get
+ * bytes that exist only in memory, and the kernel already knows the size from the writes of those
+ * bytes. */
 static bool shows_value(const struct inode *inode)
 {
     if (inode->kind != INODE_FILE && inode->kind != INODE_CONTROL_DATA) {
@@ -75,9 +76,9 @@ void kernel_size_raise(struct core *core, struct inode *inode)
     if (!value || value->len <= inode->kernel.size_min || !shows_value(inode)) {
         return;
     }
-    /* Drop the cached pages before and after storing the byte: before, because the kernel would pad
-     * an old last page with zeros, and after, because the byte must not stay cached once the file
-     * changes again. */
+    /* Drop the cached pages both before and after sending the file's last byte to the kernel.
+     * Without the first drop, the kernel would pad an old last page with zeros. Without the second,
+     * the byte would stay cached after the file changes again. */
     const struct action drop_pages = { .kind = ACTION_INVAL_PAGES, .ino = inode->ino };
     action_add(core, &drop_pages);
     action_add(core, &(struct action){ .kind = ACTION_STORE_BYTE,

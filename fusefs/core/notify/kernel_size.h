@@ -23,21 +23,22 @@
 struct core;
 struct inode;
 
-/* Returns true if the kernel's size of the file may be wrong. An open for reading must then call
- * invalidation_first with STALE_SIZE, and wait for it. */
+/* Returns true if the file size that the kernel has cached may be wrong. An open for reading must
+ * then call invalidation_first with STALE_SIZE, and wait until that invalidation has been sent. */
 bool kernel_size_is_unsafe(const struct core *core, struct inode *inode);
 
-/* Returns true if a remote change should raise the kernel's size of the file immediately. Open
- * descriptors need this, especially after they acquire a lock. With the option page_cache it is
- * unnecessary, because the kernel requests the size before it reads. */
+/* Returns true if the file size that the kernel has cached should be increased as soon as another
+ * host extends the file. Open descriptors need this, especially after they acquire a lock. With the
+ * option page_cache it is unnecessary, because the kernel requests the size before it reads. */
 bool kernel_size_follows_changes(const struct core *core, const struct inode *inode);
 
-/* Handles a znode's value that has arrived later than its Stat. The invalidation for the Stat could
- * not raise the kernel's size without the value, so this queues another where needed. */
+/* Handles a znode's value that has arrived later than its Stat. The mount needs the value in order
+ * to increase the file size that the kernel has cached, so the invalidation for the Stat could not
+ * do that. This function queues another invalidation where needed. */
 void kernel_size_note_late_value(struct core *core, struct inode *node);
 
-/* Adds the actions that raise the kernel's size of the file to the length of the cached value, if
- * that is necessary and possible. Only invalidation.c calls it. */
+/* Adds the actions that increase the file size in the kernel to the length of the cached value, if
+ * that is necessary and possible. Only invalidation.c calls this function. */
 void kernel_size_raise(struct core *core, struct inode *inode);
 
 /* Records that a successful write(2) ended at the offset `end`, so that the kernel's size of the

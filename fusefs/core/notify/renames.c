@@ -11,11 +11,11 @@
 
 /* The number of later changes that are searched for the other end of a rename. */
 enum { SEARCHED_MAX = 64 };
-/* A deletion waits at most twice for evidence of a backup: once for the new file, and once for its
- * value. */
+/* The event for a deletion is delayed at most twice while the mount checks whether the file was
+ * renamed to a backup: once for the new file to appear, and once for a znode's value to be read. */
 enum { AWAITS_MAX = 2 };
-/* Each wait for evidence of a backup delays all queued events by a round trip. With more queued
- * events than this, a deletion is reported without waiting. */
+/* Checking whether a deleted file was renamed to a backup delays all queued events by a round trip.
+ * With more queued events than this, a deletion is reported without waiting for that check. */
 enum { DELAYED_EVENTS_MAX = 128 };
 
 void renames_init(struct renames *all)

@@ -5,14 +5,14 @@
 /*
  * Detects which pairs of queued changes are the two ends of a rename on another host, so that
  * inotify can report them as a move. Two changes form a rename if one transaction made both
- * (deletion_record.h) and the files have the same bytes. The mount may not know of the second
- * change yet when the first is due to be reported. The first change therefore waits briefly while
- * directory listings and new names are still being read.
+ * (deletion_record.h) and the files have the same bytes.
  *
- *   on the other host                  queued here            reported as
- *   create b, delete a, in one txn     a deleted, b created   a moved to b
- *   set b, delete a, in one txn        b changed, a deleted   a moved to b, replacing it
- *   the same, but a was never seen     b changed              an unknown file moved to b
+ * For example, a transaction that creates b and deletes a is reported as a move of a to b. So is a
+ * transaction that sets an existing b and deletes a. If this mount has never seen a, it reports
+ * that an unknown file was moved to b.
+ *
+ * The mount may not know of the second change yet when the first is due to be reported. The first
+ * change therefore waits briefly while directory listings and new names are still being read.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -60,8 +60,9 @@ struct rename_end *renames_find_other(const struct core *core, const struct rena
  * of a possible rename. Returns 0 if it need not wait. */
 int64_t renames_wait_ms(const struct core *core, const struct rename_end *e);
 
-/* Returns true if e, the oldest queued change, should wait once more for evidence that the file was
- * saved with a backup (backups.h). */
+/* Returns true if e, the oldest queued change, should be delayed once more. The delay lets the
+ * mount find out whether another host has renamed the file to a backup while saving it
+ * (backups.h). */
 bool renames_await_backup(struct core *core, struct rename_end *e);
 
 /* Returns true if the inode is a persistent regular file, which a mount can rename. */
