@@ -84,8 +84,8 @@ static char *check_lock(const struct saved_state *s, const struct fusefs_options
     }
     char *path = path_of(s, head.inode, DEPTH_MAX);
     char *conflict = NULL;
-    /* A lock holder relies on the lease that it has read from user.zk.lease, which depends on the
-     * session timeout. */
+    /* A program that holds a lock relies on the lease duration that it has read from the attribute
+     * user.zk.lease. That duration depends on the session timeout. */
     if (options->session_timeout_ms < known->session_timeout_ms / 2) {
         conflict =
             xasprintf("session_timeout= cannot fall by more than half while %s is locked", path);

@@ -49,9 +49,10 @@ _Static_assert(KIND_COUNT == (int)INODE_CONTROL_UPDATE,
                "each other kind has a number in the state");
 _Static_assert(LOCK_SHARED == 0 && LOCK_FORM_COUNT == 3, "as the state has them");
 
-/* Writes or reads an inode's kind. Daemons up to 0.5.0 refuse a state that contains an unknown
- * kind. The file .zk/update is therefore saved with the kind of .zk/acl, which would reject any
- * update list in such a daemon, and is recognised by its name when it is read back. */
+/* Writes or reads an inode's kind. The file .zk/update is saved with the kind of .zk/acl, and is
+ * recognised by its name when it is read back. The reason is that daemons up to 0.5.0 refuse a
+ * state that contains an unknown kind. Such a daemon treats the file as .zk/acl, and so rejects any
+ * list of changes that is written to it. */
 static void format_kind(struct record *r, enum inode_kind *kind, const char *name)
 {
     enum inode_kind saved = *kind == INODE_CONTROL_UPDATE ? INODE_CONTROL_ACL : *kind;
@@ -171,8 +172,9 @@ static void format_memfile(struct record *r, struct memfile *s)
     FIELD(s->made_ms);
 }
 
-/* Writes or reads the fields for a file's type. An older state lacks these fields, and records only
- * whether the file is a symbolic link, which the caller passes as is_link. */
+/* Writes or reads the fields for a file's type. A state that an older daemon has saved lacks these
+ * fields. It records only whether the file is a symbolic link, which the caller passes as
+ * is_link. */
 static void format_type(struct record *r, struct metadata *m, bool is_link)
 {
     FIELD(m->type);
@@ -238,8 +240,9 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (!r->log && gap_zxid > 0 && inode->dir.listing) {
         watch_gap_open(&inode->dir.gaps, inode->dir.listing, gap_zxid);
     }
-    /* The flag is saved negated. An older state lacks this field, which then reads as 0, and must
-     * be assumed to have negative entries. */
+    /* The flag is saved negated. A state from an older daemon lacks this field, so the field reads
+     * as 0. That gives the safe assumption that the kernel has cached negative entries for the
+     * directory. */
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
     FIELD(inode->end.is_replaced);
     if (inode->memfile) {
@@ -255,7 +258,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         format_doubt(r, &inode->memfile->draft.doubt);
     }
     FIELD(inode->dir.is_quiet);
-    /* Whether a file was opened is saved only for files in a quiet directory (read/quiet.h). The
+    /* was_opened is saved only for files in a directory with the flag is_quiet (read/quiet.h). The
      * next daemon assumes that every other file has been opened. */
     bool is_unopened = record_number(r, inode_is_in_quiet_dir(inode) && !inode->was_opened);
     if (!r->log) {
@@ -376,8 +379,8 @@ void format_file(struct record *r, struct handle *h)
     format_doubt(r, &h->draft.doubt);
     FIELD(h->reader.last_lock);
     FIELD(h->opener.failed_writer);
-    /* The ids are saved plus one. An older state lacks these fields, which then read as 0, and so
-     * yields the invalid id -1 instead of root. */
+    /* The uid and gid are each saved with 1 added. A state from an older daemon lacks these fields,
+     * so they read as 0. That yields the invalid id -1, and not root's id 0. */
     h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
     h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
 }

@@ -44,12 +44,12 @@ struct node_head {
     const char *acl;  /* the ACL of an in-memory file as text, or NULL */
     int create_flags; /* for a new file, the flags of the open(2) that created it */
     bool is_create_sent;
-    /* The id of the RECORD_VALUE with the znode's data, or 0. The value of an open or deleted file
-     * is saved, because it may be the only copy. */
+    /* The id of the RECORD_VALUE with the znode's data, or 0. The data of an open or deleted file
+     * are saved, because the daemon may have the only copy. */
     uint64_t value;
     bool is_sweeping;
-    /* True if `perms` is valid. A directory's permissions are saved because the next daemon could
-     * not defer a create without them. */
+    /* True if `perms` is valid. A directory's permissions are saved because the next daemon needs
+     * them to decide whether it may defer the creation of a new file's znode. */
     bool has_perms;
     unsigned perms;
 };
@@ -66,7 +66,8 @@ struct file_head {
     const char *sent_guard;
     enum made_stage stage;
     enum service_stage service;
-    uint64_t service_value; /* the id of the RECORD_VALUE with a service's last bytes, or 0 */
+    /* The id of the RECORD_VALUE with the last bytes written to a file in .zk/service, or 0. */
+    uint64_t service_value;
 };
 
 struct dir_head {
@@ -91,9 +92,10 @@ struct saved_bytes {
 
 void format_mount(struct record *r, struct saved_mount *m);
 void format_node_head(struct record *r, struct node_head *head);
-/* Writes or reads the fields of an inode that follow its head. Before reading, the caller must
- * restore the listing, and allocate inode->times and inode->memfile if the head says that they
- * exist. poll_state is the field of that name in the inode's struct open_files. */
+/* Writes or reads the fields of an inode's record that follow its struct node_head. Before reading,
+ * the caller must restore the directory listing. It must also allocate inode->times and
+ * inode->memfile if the node_head says that they exist. poll_state points to the value for
+ * open_files.poll_state. */
 void format_node(struct record *r, struct inode *inode, int64_t *poll_state);
 void format_file_head(struct record *r, struct file_head *head);
 void format_file(struct record *r, struct handle *h);

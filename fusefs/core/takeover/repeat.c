@@ -13,8 +13,9 @@
 #include "fusefs/core/takeover/takeover.h"
 
 /* Invalidates a name and raises its inotify event, if the cache shows that an interrupted operation
- * did create or remove that name. Watchers would otherwise miss the change, because the cache may
- * have recorded it as this mount's own, and the kernel raises no event for a call that fails. */
+ * did create or remove that name. Watchers would otherwise miss the change. The mount raises no
+ * event for a change that it has recorded as its own, and the kernel raises none for a call that
+ * fails. */
 static void announce(struct core *core, uint64_t ino, const char *name, bool was_to_exist)
 {
     struct inode_table *t = &core->cache.table;
@@ -47,8 +48,9 @@ static void announce_names(struct core *core, const struct op *op)
     }
 }
 
-/* Fails an operation that the previous daemon had begun with EIO. The operation's outcome is
- * unknown, as after a lost connection when reading the znode back does not settle it. */
+/* Replies with EIO to an operation that the previous daemon had begun. The mount cannot know
+ * whether the operation took effect. The same error is used when a connection is lost and the
+ * outcome of a write cannot be determined. */
 static void fail(struct request *r, const struct op *op)
 {
     struct inode *inode = inode_find(&r->core->cache.table, op->ino);
@@ -76,9 +78,9 @@ void takeover_repeat(struct request *r, const struct op *op)
 
 /* ---- the predecessor ------------------------------------------------------------------------- */
 
-/* Returns true if the FUSE request's pending ZooKeeper write may be cancelled. As with cancellation
- * by a signal, it must be the request's only write, because a request that has already changed
- * something cannot be run again from the start. */
+/* Returns true if the FUSE request's pending ZooKeeper write may be cancelled. The write must be
+ * the request's only write, because a request that has already changed something cannot be run
+ * again from the start. The same rule applies when a signal cancels a request. */
 static bool can_withdraw(const struct request *r)
 {
     return r->kind == REQUEST_CHANGES && r->changes == 1 && r->open_change != 0;

@@ -160,8 +160,8 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
     if (!inode->memfile) {
-        /* Version 0.2.0 kept the kind INODE_MEMFILE for a deleted file whose bytes were already
-         * freed. */
+        /* A state that version 0.2.0 has saved can have the kind INODE_MEMFILE for a deleted file
+         * whose bytes were already freed. Correct the kind of such an inode. */
         memfile_free(t, inode);
     }
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
@@ -169,8 +169,9 @@ static void build_node(struct restore *x, struct saved_object *o)
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
     }
-    /* With new credentials, the saved value of an existing znode must not enter the cache. An open
-     * file has its own reference to its value, and a deleted file can be reached only through its
+    /* If this daemon has different credentials than the previous one, do not put the saved value of
+     * an existing znode into the cache. An open file still has its own reference to its value. The
+     * value of a deleted file is restored, because that file can be reached only through its open
      * descriptors. */
     if (!x->core->takeover->has_other_login || head.is_dead) {
         inode->value = get_value(x, head.value);
@@ -203,7 +204,8 @@ static uint64_t begin_fh(struct core *core, uint64_t id)
     return last_fh;
 }
 
-/* Advances the counter of locks to a saved lock number, so that later locks get greater numbers. */
+/* Raises the counter that numbers the file locks to at least this saved number, so that later locks
+ * get greater numbers. */
 static void note_lock_number(struct core *core, uint64_t number)
 {
     if (number > core->lockers->count) {
@@ -243,8 +245,8 @@ static void build_file(struct restore *x, struct saved_object *o)
     note_lock_number(core, h->reader.last_lock);
     handle_note_writer(h);
     if (h->is_writable && memfile_is_new(inode)) {
-        /* Copy the handle's error to the new file, for which version 0.2.0 saved a different
-         * error. */
+        /* Copy the handle's error to the new in-memory file. In a state that version 0.2.0 has
+         * saved, the file's own error can differ from the handle's. */
         handle_fail(h, draft_failure(&h->draft));
     }
     build_draft(x, o, &h->draft);
@@ -369,9 +371,10 @@ static void resume_lock(struct restore *x, struct saved_object *o)
     lock_resume(core, l, head.is_downgrading);
 }
 
-/* Queues the notifications that the previous daemon had not delivered, in three passes. The
- * deletion of an inode must be reported after its creation and after the deletions of its children,
- * but before the creation of a new inode with the same name. */
+/* Queues the notifications that the previous daemon had not delivered. The deletion of an inode
+ * must be reported after its creation and after the deletions of its children, but before the
+ * creation of a new inode with the same name. The function therefore goes through the inodes three
+ * times. */
 static void resume_notifications(struct restore *x)
 {
     const struct saved_state *s = &x->state;
@@ -465,7 +468,7 @@ static void resume(struct restore *x)
     for_each(x, RECORD_NODE, resume_create);
     for_each(x, RECORD_FILE, resume_file);
     for_each(x, RECORD_LOCK, resume_lock);
-    /* Treat all locks as in doubt, because the session may have expired while no daemon was
+    /* Treat all locks as possibly lost, because the session may have expired while no daemon was
      * running. */
     lock_on_state(x->core, ZKC_DOUBTFUL);
     resume_notifications(x);

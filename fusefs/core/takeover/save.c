@@ -112,9 +112,10 @@ static void save_memfile(struct record_log *log, struct memfile *s, struct node_
     }
 }
 
-/* Returns true if the directory's unread children may be left out of the saved state. That is safe
- * if the next daemon will set watches on all children again (arm the directory), or if the
- * directory has too many children to watch each one. */
+/* Returns true if children whose znodes have not been read yet may be left out of the directory's
+ * saved state. That is safe if the mount is still setting watches on all children, because the next
+ * daemon starts that work again. It is also safe if the directory has too many children to watch
+ * each one. */
 static bool allows_placeholders(const struct inode *dir)
 {
     return watch_is_arming(dir->watch) || watch_has_too_many(dir->watch);
@@ -129,9 +130,9 @@ static bool is_placeholder(const struct inode *inode)
            list_is_empty(&inode->children) && allows_placeholders(inode->parent);
 }
 
-/* Marks the directory's children that have never been saved, so that they are saved now. Once a
- * directory is armed (all its children are watched), the next daemon would not read children that
- * are missing from the state. */
+/* Marks the directory's children that have never been saved, so that they are saved now. This is
+ * necessary once all children are watched, because the next daemon would then not read the children
+ * that are missing from the saved state. */
 static void mark_placeholders(struct inode *dir)
 {
     dir->dir.has_placeholders = false;
@@ -153,8 +154,9 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     if (inode->dir.has_placeholders && !allows_placeholders(inode)) {
         mark_placeholders(inode);
     }
-    /* On an inode's first save in a new copy of the state, save its whole listing and bytes again,
-     * because its earlier records will be dropped. */
+    /* The log is sometimes replaced by a new copy of the whole state, without the earlier records.
+     * When an inode is first saved in a new copy, its whole listing and bytes must therefore be
+     * saved again. */
     if (inode->saved_round != core->takeover->round) {
         inode->saved_round = core->takeover->round;
         inode->dir.is_listing_saved = false;

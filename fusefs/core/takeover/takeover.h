@@ -5,7 +5,7 @@
 /*
  * In a takeover, a new daemon (the successor) continues the mount of a previous daemon (the
  * predecessor) without unmounting. This module saves and restores the state that the successor
- * needs (docs/dev/takeover.md). After each step of the core, the objects that the step has marked
+ * needs (docs/dev/takeover.md). After each call of mount_step, the objects that the call has marked
  * as changed (dirty.h) are appended to a log. The last record of each object in the log is the one
  * that counts.
  *
@@ -39,8 +39,9 @@ struct saved_mount {
 struct takeover {
     struct saved_mount saved; /* the fields of the last RECORD_MOUNT in the log */
     /* Values and listings can be shared between objects, so each is saved only once, under an id.
-     * last_shared is the last id that was assigned. An object whose id is at most first_shared must
-     * be saved again, because its record precedes the latest copy of the whole state. */
+     * last_shared is the last id that was assigned. first_shared is the value that last_shared had
+     * when the latest copy of the whole state began. A value or listing with an id up to
+     * first_shared is not part of that copy, and must be saved again. */
     uint64_t first_shared;
     uint64_t last_shared;
     bool saves_values; /* the values of closed files are saved too; see takeover_leave */
@@ -51,8 +52,8 @@ struct takeover {
     unsigned round; /* how many copies of the whole state have been started */
 };
 
-/* Returns a hash of the names that the mount adds to each directory, which the options control_name
- * and dir_data set. */
+/* Returns a hash of the names that the mount adds to each directory. The options control_name= and
+ * dir_data= set these names. */
 int64_t takeover_hash_own_names(const struct core *core);
 
 /* Starts a new copy of the whole state. The following calls of takeover_save append that copy to
