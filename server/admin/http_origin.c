@@ -12,8 +12,8 @@ static bool is_site_of(const char *origin, const char *host)
 
 bool http_origin_is_foreign(const struct http_origin *site)
 {
-    /* A web page cannot forge the Sec-Fetch-Site header, and a proxy forwards it, so it takes
-     * precedence over the Origin header. */
+    /* The Sec-Fetch-Site header takes precedence over the Origin header, because a web page cannot
+     * forge Sec-Fetch-Site, and a proxy forwards it. */
     if (site->fetch) {
         return strcmp(site->fetch, "same-origin") != 0 && strcmp(site->fetch, "none") != 0;
     }

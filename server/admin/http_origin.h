@@ -16,8 +16,9 @@ struct http_origin {
     const char *host;      /* Host: the host that the request is addressed to */
     const char *forwarded; /* X-Forwarded-Host: the original Host, if a proxy is in between */
     const char *origin;    /* Origin: the site of the page that made the request */
-    const char *fetch;    /* Sec-Fetch-Site: whether the browser considers the request cross-site */
-    const char *language; /* Accept-Language: every browser sends it, and other clients do not */
+    const char *fetch; /* Sec-Fetch-Site: whether the browser considers the request cross-site */
+    /* Accept-Language, which is taken as the sign that the client is a browser. */
+    const char *language;
 };
 
 /* Returns true if a web page of another site has made the request. */

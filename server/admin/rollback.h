@@ -12,7 +12,8 @@
 #include "server/admin/admin_credentials.h"
 
 enum rollback_outcome {
-    ROLLBACK_DONE, /* the tree was restored; or, before the upload, the client may upload */
+    /* The tree was restored. Before the upload, this value means that the client may upload. */
+    ROLLBACK_DONE,
     ROLLBACK_FORBIDDEN,
     /* Refused, because this server is a member of an ensemble, whose other members would still have
      * the old tree. */

@@ -77,8 +77,9 @@ void subtree_copy_take(struct subtree_copy *copy, const struct data_tree *tree,
         }
         buf_reset(&path);
         znode_append_path(n, &path);
-        /* An unreadable znode counts towards the limits, because it takes time to process too. Its
-         * data is not counted, so that the limit does not reveal the size of that data. */
+        /* A znode that the client may not read still counts towards the size limits of the copy,
+         * because it takes time to process. The size of that znode's data is not counted, so that
+         * the limit does not reveal it. */
         struct vec acl = data_tree_acl(tree, n);
         bytes += path.len + slice_size(acl.raw);
         bytes += acl_permits(rules, acl, PERM_READ, ids) ? slice_size(znode_data(n)) : 0;

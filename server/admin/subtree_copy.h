@@ -26,7 +26,8 @@ struct subtree_copy {
 /* Frees the copy. Does nothing if copy is NULL. */
 void subtree_copy_free(struct subtree_copy *copy);
 
-/* Copies the subtree at root, as far as a client that is authenticated with ids may read it. */
+/* Copies the subtree at root. Data and children are copied only from the znodes that a client with
+ * the authenticated identities `ids` may read. */
 void subtree_copy_take(struct subtree_copy *copy, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids);
 

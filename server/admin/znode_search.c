@@ -6,9 +6,9 @@
 
 #include "common/xalloc.h"
 
-/* The work of one search step is limited to about UNITS_PER_SLICE units. The search counts one unit
- * for each hash bucket, each znode, each ACL entry, and each BYTES_PER_UNIT bytes of a name or
- * path. */
+/* One call of znode_search_step does about UNITS_PER_SLICE units of work at most. The search counts
+ * one unit for each hash bucket, each znode, each ACL entry, and each BYTES_PER_UNIT bytes of a
+ * name or path. */
 enum { UNITS_PER_SLICE = 4000, BYTES_PER_UNIT = 64 };
 
 struct step {
@@ -103,7 +103,7 @@ static void visit(struct hlink *link, void *arg)
 }
 
 /* The search walks the hash table of all znodes instead of the subtree, because a position in the
- * hash table stays valid when znodes are deleted between steps. */
+ * hash table stays valid when znodes are deleted between two calls of this function. */
 bool znode_search_step(struct znode_search *s, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids)
 {

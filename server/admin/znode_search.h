@@ -25,8 +25,8 @@ struct znode_search *znode_search_new(const char *text);
 /* Frees the search and its results. Does nothing if s is NULL. */
 void znode_search_free(struct znode_search *s);
 
-/* Searches the next part of the tree, with the permissions of a client that is authenticated with
- * ids. Returns true if the search is not finished yet. */
+/* Searches the next part of the tree, with the permissions of a client that has the authenticated
+ * identities `ids`. Returns true if the search is not finished yet. */
 bool znode_search_step(struct znode_search *s, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids);
 
