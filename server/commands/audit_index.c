@@ -27,7 +27,8 @@ static void split_fields(char *text, const char *values[FIELD_COUNT])
 
 static void add_line(struct htable *index, char *line, const char *root)
 {
-    /* The znode defaults to root, because the audit line of a reconfig does not name a znode. */
+    /* The audit line of a reconfig does not name a znode, so the znode's path defaults to the
+     * argument `root`. */
     const char *v[FIELD_COUNT] = { [ZNODE] = root };
     char *fields = strstr(line, " audit session=");
     if (!fields) {

@@ -29,9 +29,12 @@ enum { CONTROL_LINE_BYTES_MAX = 256, CONTROL_SOCKET_PLACES = 2 };
 
 struct control_address {
     char *path; /* owned */
-    /* The socket's path, or an alias through dir_fd if the path is too long. */
+    /* The address to bind or connect to. It holds the socket's path, or a shorter path through
+     * /proc/self/fd/<dir_fd> if the real path is too long. */
     struct sockaddr_un un;
-    int dir_fd; /* the socket's directory if the alias is used, or else -1 */
+    /* The socket's directory, which is open only if the path is too long for sun_path; otherwise
+     * -1. */
+    int dir_fd;
 };
 
 /* Builds the address of the control socket for data_dir. The argument place selects one of the

@@ -44,8 +44,9 @@ static bool has_prefix(const char *name, const char *prefix)
 
 /* ---- directories ----------------------------------------------------------------------------- */
 
-/* Returns a newly allocated path: dir itself if it holds snapshots or logs and has no subdirectory
- * version-2, and otherwise dir/version-2. */
+/* Returns the directory that holds the snapshots or logs, as a newly allocated path. This is
+ * normally dir/version-2. It is dir itself if dir holds such files and has no subdirectory
+ * version-2. */
 static char *find_version_dir(const char *dir)
 {
     char *inner = fs_join(dir, "version-2");
@@ -74,9 +75,9 @@ static char *find_paired_log(const char *snapshot_dir)
     return found;
 }
 
-/* If dir holds old data that a server has set aside (version-2.replaced-* or version-2.before-*),
- * returns the version-2 directory that the data came from, and sets *suffix to the part of the name
- * after "version-2.". Otherwise returns NULL. */
+/* Checks whether dir holds old data that a server has set aside (version-2.replaced-* or
+ * version-2.before-*). If so, returns the version-2 directory that the data came from, and sets
+ * *suffix to the part of dir's name after "version-2.". Otherwise returns NULL. */
 static char *find_live_dir(const char *dir, char **suffix)
 {
     char *path = realpath(dir, NULL);
@@ -91,8 +92,9 @@ static char *find_live_dir(const char *dir, char **suffix)
     return live;
 }
 
-/* Looks for the old logs through the log directory that the old snapshots record. After `zkserver
- * restore` or `zkserver initialize`, only the old snapshots record where the log was. */
+/* Finds the transaction logs that belong to snapshots that a server has set aside. The search
+ * starts from the log directory that is recorded with those snapshots, because nothing else records
+ * that directory after `zkserver restore` or `zkserver initialize`. */
 static void find_former_log(const char *suffix, struct replay_files *f)
 {
     char *former = find_paired_log(f->snapshot_dir);
@@ -105,10 +107,10 @@ static void find_former_log(const char *suffix, struct replay_files *f)
     free(former);
 }
 
-/* Finds the logs that belong to a directory of old data that a server has set aside. With a
- * dataLogDir, the server keeps the old snapshots and the old logs in two different places. A
- * directory without a snapshot holds only the truncated end of a log, which continues the history
- * that is still in version-2. */
+/* Finds the transaction logs that belong to a directory of old data that a server has set aside.
+ * With a dataLogDir, the old snapshots and the old logs are in two different places. If the
+ * directory has no snapshot, it holds only txns that were truncated from the log, and the earlier
+ * history is read from version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
 {
     char *live_logs = find_paired_log(live);
@@ -128,10 +130,10 @@ static void find_replaced(const char *live, const char *suffix, struct replay_fi
     free(live_logs);
 }
 
-/* If the snapshots record that their log is in another directory, uses that log, but only if a
- * server is running on the snapshots. Otherwise prints an error and returns false. The reason is
- * that a copy of a data directory still names the log of the original, which has grown since, and
- * only a running server proves that this directory is the original. */
+/* Handles a snapshot directory which records that its transaction log is in another directory. That
+ * log is used only if a server is running on the snapshot directory. Otherwise the function prints
+ * an error and returns false. The snapshot directory could be a copy, and a copy still names the
+ * original's log, which has grown since the copy was made. */
 static bool follow_paired_log(struct replay_files *f)
 {
     char *paired = find_paired_log(f->snapshot_dir);
@@ -151,9 +153,9 @@ static bool follow_paired_log(struct replay_files *f)
     return false;
 }
 
-/* Returns true if there are snapshots but no log files, and the log may be somewhere else. If
- * zkserver has recorded that this log directory belongs to the snapshots, the server has simply not
- * logged anything yet. */
+/* Returns true if there are snapshots but no log files, so that the log may be somewhere else.
+ * Returns false if zkserver has recorded that this log directory belongs to the snapshots, because
+ * the server has then simply not logged anything yet. */
 static bool may_lack_log(const struct replay_files *f)
 {
     const struct version_list none = { 0 };

@@ -130,16 +130,16 @@ static void note_doubts(struct export_run *e, const struct removal *chosen)
     }
 }
 
-/* Returns true if a gap in the log may hide the removal that would be chosen if the history were
- * complete. */
+/* Returns true if a gap in the log may hide a removal of the subtree that --before-delete would
+ * have preferred to the removal `chosen`. */
 static bool may_be_hidden(const struct export_run *e, const struct removal *chosen)
 {
     int64_t gap_zxid = e->tool.removal_gap_zxid;
     return gap_zxid >= 0 && (!chosen->is_final || gap_zxid >= chosen->zxid);
 }
 
-/* Finds the removal that --before-delete refers to, and sets e->at to the point just before its
- * first delete. On failure, prints a message and returns false. */
+/* Finds the removal of the subtree that --before-delete should undo, and sets e->at to the point
+ * just before the first delete of that removal. On failure, prints a message and returns false. */
 static bool find_removal(struct export_run *e)
 {
     struct history_tool *t = &e->tool;
@@ -175,9 +175,9 @@ static bool find_removal(struct export_run *e)
     return e->at.kind != POINT_NONE;
 }
 
-/* Warns if the data of a parent znode was emptied shortly before the exported point. On a mount
- * with dir_data=, `rm -r` empties a parent's data before it deletes the first znode, so an export
- * from just before that delete can be too late to recover the data. */
+/* Warns if the data of a parent znode was emptied shortly before the exported point in time. On a
+ * mount with the option `dir_data=`, `rm -r` empties a parent's data before it deletes any znode.
+ * An export from just before the first delete may therefore lack that data. */
 static void note_emptied_parent(struct history_tool *t, const struct znode *top, int64_t point_ms)
 {
     enum { RECENT_MS = 10000 };
@@ -250,7 +250,7 @@ static void note_versions(struct export_run *e)
     }
 }
 
-/* ---- walking the subtree, without recursion because a path may have 500,000 components ------- */
+/* ---- walking the subtree (iteratively, because a path may have 500,000 components) ----------- */
 
 struct visit {
     const struct znode *node;

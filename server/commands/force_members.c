@@ -53,8 +53,8 @@ static int restore_owner(const char *dir, const char *name)
     return err;
 }
 
-/* Records a new, higher epoch in dir, because the lost members may have issued later zxids than
- * this server has seen (D4). */
+/* Records a new, higher epoch in dir. The members that are being removed may have issued later
+ * zxids than this server has seen, and those zxids must not be reused (D4). */
 static bool begin_epoch(const char *dir, bool is_standalone)
 {
     int64_t epoch = restore_next_epoch(&fsops_posix, dir, dir, 0);

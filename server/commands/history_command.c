@@ -27,7 +27,8 @@ struct history_run {
     struct htable identities;
     bool is_listing; /* true while the txns being read are after `since` and not after `until` */
     bool has_listed;
-    /* The highest zxid processed so far; prevents duplicate output after a gap. */
+    /* The highest zxid processed so far. It keeps a change from being listed twice when the replay
+     * restarts after a gap in the log. */
     int64_t done_zxid;
 };
 
@@ -167,9 +168,9 @@ static void list_ephemerals(struct history_run *h, const struct txn *txn)
     buf_fini(&path);
 }
 
-/* Lists the changes from the loaded snapshot up to --until, or to the end of the log. After
- * --until, keeps reading until the digests can no longer reveal a gap before that point. Returns 0
- * or one of the errors listed in replay.h. */
+/* Lists the changes from the loaded snapshot up to --until, or to the end of the log. The function
+ * may read past --until, because a tree digest in a later txn can reveal that earlier txns are
+ * missing. Returns 0 or one of the errors listed in replay.h. */
 static int list_txns(void *arg)
 {
     struct history_run *h = arg;

@@ -13,11 +13,11 @@ struct history_tool {
     struct data_source source;
     const char *path; /* the argument PATH, which has been checked to be a valid znode path */
     size_t oldest;    /* the index of the snapshot at which the available history begins */
-    /* Set by history_tool_walk. True if changes of the subtree may be missing just before the part
-     * of the log that is being replayed. */
+    /* Set by history_tool_walk. True if the log may lack changes of the subtree that happened just
+     * before the txns that are now being replayed. */
     bool is_after_loss;
-    /* Set by history_tool_walk. This is the last zxid before the latest gap in the log that may
-     * hide deletions in the subtree, or -1 if there is no such gap. */
+    /* Set by history_tool_walk. If a gap in the log may hide deletions in the subtree, this is the
+     * last zxid before the latest such gap. Otherwise it is -1. */
     int64_t removal_gap_zxid;
     int64_t now_ms;
     int64_t oldest_ms; /* the time of the first txn in the history, or 0 if it has no txns */
@@ -46,12 +46,12 @@ bool history_tool_is_early(const struct history_tool *t, struct point p);
  * fails, prints a message that names the option, and returns false. */
 bool history_tool_check_not_late(struct history_tool *t, const char *option, struct point p);
 
-/* A callback of history_tool_walk, which replays the log from the loaded snapshot for as long as it
- * needs to. Returns 0 or one of the errors listed in replay.h. */
+/* A callback of history_tool_walk. The callback replays the log from the loaded snapshot, and may
+ * stop before the end of the log. Returns 0 or one of the errors listed in replay.h. */
 typedef int history_stretch_fn(void *arg);
-/* Applies the txn that was just read by calling fn for each of its operations; fn must apply the
- * operation to the tree. Returns the result of replay_check. After an error, the read position is
- * moved back to just before the txn. */
+/* Calls fn for each operation of the txn that was just read. fn must apply the operation to the
+ * tree. Returns the result of replay_check. After an error, the read position is moved back to just
+ * before the txn. */
 int history_tool_apply(struct history_tool *t, const struct txn *txn, txn_op_fn *fn, void *arg);
 /* Checks the replay once it has reached the end of the log. Returns -ENODATA if a later snapshot or
  * a digest mismatch shows that txns are missing, and otherwise 0. */

@@ -26,8 +26,8 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-/* Finds the last zxid in the log and the snapshots. The snapshots count too, because a snapshot
- * that a leader has sent may not be followed by any logged txn yet. */
+/* Finds the last zxid in the log and the snapshots. A snapshot can be newer than the end of the
+ * log, if a leader has sent the snapshot and no txn has been logged since. */
 static int find_last(const struct replay_files *f, int64_t *zxid)
 {
     struct version_list snapshots;

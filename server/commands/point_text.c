@@ -79,8 +79,8 @@ static bool looks_like_unix_time(int64_t number, int64_t now_ms)
 
 static const char *check_decimal_zxid(int64_t number, int64_t now_ms)
 {
-    /* Accept a number that has an epoch and a low counter when it is read as a zxid. Most zxids of
-     * an ensemble have such a low counter, but only one timestamp in 256 does. */
+    /* Accept the number as a zxid if its epoch is not 0 and its counter is below 2^24. Most zxids
+     * of an ensemble have such a low counter, but only one timestamp in 256 does. */
     if (zxid_epoch(number) > 0 && zxid_counter(number) < 1 << 24) {
         return NULL;
     }
@@ -132,8 +132,8 @@ static int64_t find_unit_ms(const char *word, size_t len)
     return 0;
 }
 
-/* Parses an age such as "10m", "1h30m", "-1.5h" or "2 days ago", and sets *wall_ms to the time that
- * long before now_ms. Returns false if the text is not an age. */
+/* Parses an age such as "10m", "1h30m", "-1.5h" or "2 days ago", and sets *wall_ms to now_ms minus
+ * that age. Returns false if the text is not an age. */
 static bool parse_age(const char *at, int64_t now_ms, int64_t *wall_ms)
 {
     *wall_ms = now_ms;

@@ -10,9 +10,10 @@
     "a zxid (0x1f), an age (10min, 1h30m) or a time (2026-01-31T12:00:00.123Z, @SECONDS or the "   \
     "output of date; local without a zone)"
 
-/* Parses text into *out. Returns NULL on success. On failure, returns a static error message, such
- * as "is not a zxid ...", that the caller prints after the text itself. A number without 0x is
- * taken as a decimal zxid, but is rejected if it looks like a date or a Unix time. */
+/* Parses text into *out. Returns NULL on success. On failure, returns a static error message such
+ * as "is not a zxid ...", which the caller prints after the rejected text. A number without 0x is
+ * taken as a decimal zxid, unless it looks more like a date or a Unix time, in which case it is
+ * rejected. */
 const char *point_parse(const char *text, int64_t now_ms, struct point *out);
 
 #endif

@@ -19,18 +19,19 @@ enum {
 
 struct series {
     struct removal removal;  /* must be the first member, for compare_sessions */
-    struct series *earlier;  /* the series that began before this series, in any session */
-    struct series *previous; /* the previous series of the same session */
+    struct series *earlier;  /* the previous series of deletes by any session */
+    struct series *previous; /* the previous series of deletes by the same session */
     int64_t last_ms;
     int64_t writes_at_first; /* the finder's write_count at the first delete of this series */
     int64_t writes_at_last;  /* the finder's write_count at the last delete of this series */
     bool has_own_write; /* true if the session has written to the subtree since its last delete */
-    /* The first of the preceding series that the session ended by its own writes, or NULL. Those
-     * series are merged into this series once they have deleted enough znodes (interrupted_count)
-     * to count as a recursive delete. */
+    /* A session's own write to the subtree can split its deletes into several short series. This
+     * field points to the first such series before this one, or is NULL. The short series are
+     * merged into this series once their deletes (interrupted_count) are numerous enough to count
+     * as a recursive delete. */
     struct series *interrupted;
     int64_t interrupted_count;
-    struct series *joined; /* the later series into which this series was merged, or NULL */
+    struct series *joined; /* the later series of deletes into which this one was merged, or NULL */
 };
 
 struct missing {
@@ -39,15 +40,17 @@ struct missing {
 };
 
 struct removal_finder {
-    const char *root;       /* the path of the subtree, or "" for the whole tree */
-    struct series *latest;  /* owned; the newest series, and the head of the list of all series */
-    struct series *of_root; /* the last series that deleted the subtree's root */
-    void *by_session;       /* a tsearch(3) tree that holds each session's latest series */
+    const char *root; /* the path of the subtree, or "" for the whole tree */
+    /* The newest series of deletes, which is the head of the list of all series. The finder owns
+     * the list. */
+    struct series *latest;
+    struct series *of_root; /* the last series of deletes that included the subtree's root */
+    void *by_session;       /* a tsearch(3) tree of each session's latest series of deletes */
     void *missing;          /* a tsearch(3) tree of struct missing, ordered by path */
     struct removal best;    /* the result of removal_find_best */
-    int64_t chosen_zxid;    /* the first zxid of the latest series that is part of `best` */
-    /* True if the last delete of the subtree's root was the server's, which removed it as an
-     * expired container or TTL znode. */
+    int64_t chosen_zxid;    /* the zxid at which the latest series of deletes in `best` began */
+    /* True if the subtree's root was last deleted by the server, because it was a container or TTL
+     * znode that had expired. */
     bool is_root_reaped;
     bool is_root_back; /* true if the subtree's root was created after a client last deleted it */
     int64_t write_count;
@@ -157,7 +160,8 @@ static int64_t first_zxid(const struct series *s)
     return s->interrupted ? s->interrupted->removal.zxid : s->removal.zxid;
 }
 
-/* Merges into s the preceding series that the same session ended by its own writes. */
+/* Merges earlier series of deletes into the series s. They belong to the same session, and were
+ * separated from s only by that session's own writes. */
 static void join_interrupted(struct series *s)
 {
     const struct series *first = s->interrupted;
@@ -177,9 +181,9 @@ static void join_interrupted(struct series *s)
     s->interrupted_count = 0;
 }
 
-/* Returns the series that a delete belongs to, and begins a new series if necessary. Returns NULL
- * if the znode was created after the session's current series began, because such a delete is
- * routine activity and not part of the removal. */
+/* Returns the series of deletes to which this delete belongs, and begins a new series if necessary.
+ * May return NULL if the deleted znode was created after the session's current series began. Such a
+ * delete is routine activity, and is not part of the subtree's removal. */
 static struct series *assign_delete(struct removal_finder *f, const struct txn_header *hdr,
                                     int64_t czxid, bool is_root)
 {
@@ -344,8 +348,8 @@ static const struct series *choose_series(const struct removal_finder *f, bool h
         best = best->joined;
     }
     if (!has_root && !f->is_root_reaped) {
-        /* If the root was created again but is missing now, it was deleted in a gap of the log, and
-         * that removal is unknown. */
+        /* If the subtree's root was created again but is missing now, it must have been deleted by
+         * txns that the log lacks. That removal cannot be found. */
         return f->is_root_back ? NULL : best;
     }
     int64_t since_zxid = best ? best->removal.zxid : 0;

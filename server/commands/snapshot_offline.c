@@ -17,8 +17,8 @@
 #include "server/store/txnlog_reader.h"
 #include "server/store/volume.h"
 
-/* Opens a file, and gives a newly created file the owner of its directory. The server must be able
- * to read and replace the files that this command creates when root runs it. */
+/* Opens a file. If the file is newly created, it gets the same owner as its directory, so that the
+ * server can read and replace the file even if root has run this command. */
 static int open_for_owner(void *ctx, const char *path, enum fs_mode mode)
 {
     int fd = fsops_posix.open(ctx, path, mode);
@@ -62,10 +62,14 @@ static int write_to(const struct fsops *fs, const struct recovery *r, const char
     return snapshot_write_tree(fs, dir, r->tree, r->sessions, r->session_count);
 }
 
-/* Writes a snapshot on a full disk. First saves a copy in spare_dir, then deletes the logs, and
- * then writes the snapshot in the freed space. Before the logs are deleted, an empty file is
- * created under the snapshot's name. Recovery refuses to skip a damaged snapshot that the log does
- * not reach, so a crash at this stage cannot bring back an older tree. */
+/*
+ * Writes a snapshot on a full disk. First saves a copy in spare_dir, then deletes the logs, and
+ * then writes the snapshot in the freed space.
+ *
+ * Before the logs are deleted, an empty file is created under the snapshot's name. If the command
+ * crashes after that, recovery sees a damaged snapshot that is newer than the log, and refuses to
+ * start from an older tree.
+ */
 static int write_in_place_of_logs(const struct fsops *fs, const struct recovery *r,
                                   const char *name, const char *spare_dir)
 {
@@ -131,8 +135,9 @@ char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
     }
     struct fsops fs = fsops_posix;
     fs.open = open_for_owner;
-    /* has_others stays false, so that recovery refuses a database that may be incomplete. With
-     * has_others, a member would instead wait for a leader to send its database. */
+    /* The option has_others is left false, so that recovery fails if the database may be
+     * incomplete. If the option were true, a member would wait for a leader to send a complete
+     * database. */
     const struct recovery_options options = {
         .data_dir = cfg->data_dir,
         .log_dir = cfg->log_dir,

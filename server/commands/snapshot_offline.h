@@ -19,11 +19,11 @@
 char *snapshot_offline(const struct config *cfg, const struct data_dirs *dirs,
                        const char *spare_dir, int64_t *zxid);
 
-/* Builds a snapshot for a running member that has no quorum, by applying the member's log up to
- * end_zxid to dir/snapshot.<zxid>. The next leader may discard these txns, so the new snapshot is
- * written to version-2.backup, which recovery ignores. It replaces any earlier snapshot in that
- * directory. Returns the snapshot's path, which the caller frees. On failure, prints a message and
- * returns NULL. */
+/* Builds a backup snapshot for a running member that has no quorum. The function loads
+ * dir/snapshot.<zxid>, and applies the member's log up to end_zxid. The next leader may discard
+ * these txns, so the result is written to the directory version-2.backup, which recovery ignores.
+ * Any earlier snapshot in that directory is deleted. Returns the new snapshot's path, which the
+ * caller frees. On failure, prints a message and returns NULL. */
 char *snapshot_extend(const struct config *cfg, const char *dir, int64_t zxid, int64_t end_zxid);
 
 #endif
