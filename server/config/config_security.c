@@ -48,9 +48,10 @@ bool config_security_is_at_stake(const char *name, const char *value)
     return is_protective(name) && strcasecmp(value, usual ? usual : "") != 0;
 }
 
-/* Returns true if a security switch that is off by default has a value that is not clearly true or
- * false. Apache's server reads values such as `true # comment` and `yes` as false. That is safe
- * only for the security switches that are on by default, where false is the stricter choice. */
+/* Returns true if the setting is a security switch that is off by default, and its value is not
+ * clearly true or false. Apache's server reads values such as `true # comment` and `yes` as false,
+ * which would silently leave the protection off. Security switches that are on by default are not
+ * checked, because false is their stricter value. */
 static bool is_unclear_switch(const char *name, const char *value)
 {
     const struct config_key *key = config_key_find(name);
@@ -63,7 +64,8 @@ const char *config_security_refusal(const char *name, const char *value)
 {
     static const struct {
         const char *name; /* an fnmatch pattern for the key */
-        /* An fnmatch pattern for values that request what the server does anyway. */
+        /* An fnmatch pattern for the values that are accepted, because they match what the server
+         * does anyway. */
         const char *harmless;
         const char *refusal;
     } unsupported[] = {

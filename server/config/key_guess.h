@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-/* Returns the zoo.cfg key that the operator probably meant by the misspelled name, which is given
- * without the prefix `zookeeper.`. Returns NULL if no similar key has an effect. The result is a
- * static string. */
+/* Returns the zoo.cfg key that the operator probably meant by the misspelled `name`, or NULL if no
+ * key is similar. Keys that the server ignores are never suggested. Pass the name without the
+ * prefix `zookeeper.`. The result is a static string. */
 const char *key_guess(const char *name);
 
 /* Returns true if name could be a misspelling of other. */

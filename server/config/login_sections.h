@@ -15,7 +15,8 @@
 /* The loaded sections of the JAAS file. A section that is missing or not needed is zeroed. */
 struct login_sections {
     struct sasl_identity clients;
-    /* Members and self are loaded only in an ensemble with quorum.auth.enableSasl. */
+    /* The sections `members` and `self` are loaded only in an ensemble that sets
+     * quorum.auth.enableSasl. */
     struct sasl_identity members;
     struct sasl_identity self;
 };

@@ -57,8 +57,9 @@ static char *find_like(const char *parent, const char *name)
 }
 
 /* Returns the path that Apache's server would have used for data_dir, if that directory contains
- * data, and NULL otherwise. Java reads each byte of zoo.cfg as a Latin-1 character. It encodes file
- * names in UTF-8, or in the POSIX locale replaces non-ASCII characters with question marks. */
+ * data, and NULL otherwise. Java reads each byte of zoo.cfg as a Latin-1 character, and encodes
+ * file names in UTF-8. In the POSIX locale, Java instead replaces each non-ASCII character with a
+ * question mark. */
 static char *find_as_java(const char *data_dir)
 {
     struct buf names[2] = { BUF_EMPTY, BUF_EMPTY };

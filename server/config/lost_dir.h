@@ -3,10 +3,10 @@
 #define SERVER_CONFIG_LOST_DIR_H
 
 /* Looks for the data directory that the operator probably meant, because a misspelled dataDir would
- * start an empty server. If data_dir does not exist, returns the path of a sibling directory that
- * has a similar name and contains data. Also finds the directory under the name that Java would
- * make of the non-ASCII characters in data_dir. Returns NULL if data_dir exists or nothing is
- * found. The caller frees the result. */
+ * start an empty server. There are two candidates: a sibling directory with a similar name, and the
+ * path that Java would use if data_dir has non-ASCII characters. Returns the path of a candidate
+ * that contains data, which the caller frees. Returns NULL if data_dir exists or nothing is
+ * found. */
 char *lost_dir_find(const char *data_dir);
 
 #endif

@@ -3,9 +3,10 @@
 #define SERVER_CONFIG_STRICT_MEMBERSHIP_H
 
 /*
- * Remembers the key strictMembership in the file dataDir/strictMembership, so that the setting
- * still holds after zoo.cfg has been overwritten. The file lies beside myid, where `initialize` and
- * `restore` keep it and other releases ignore it. config/membership.h enforces the setting.
+ * Saves the zoo.cfg setting strictMembership as the file dataDir/strictMembership, so that the
+ * setting still applies after zoo.cfg has been overwritten. The file is stored next to myid, where
+ * `zkserver initialize` and `zkserver restore` do not remove it and other releases ignore it.
+ * config/membership.h enforces the setting.
  */
 #include <stdbool.h>
 
