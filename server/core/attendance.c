@@ -37,8 +37,8 @@ enum attendance attendance_of(const struct zab *z, int64_t sid)
         buf_fini(&now);
         return a;
     }
-    /* If the leader reports its learners at all, its list includes this learner and is not
-     * empty. */
+    /* An empty list means that the leader does not report its learners, because a real report would
+     * include at least this server. */
     bool is_told = z->role != STATE_LOOKING && z->learner.attendance.len > 0;
     return is_told ? find(&z->learner.attendance, sid) : ATTENDANCE_UNKNOWN;
 }

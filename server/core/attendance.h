@@ -6,7 +6,7 @@
  * Tracks which members follow the leader, so that any server can show this to an operator. The
  * leader knows its learners, and sends the list with each PING to the learners that run zkserver
  * (quorum-protocol 4). No protocol decision depends on the list. The module does no I/O, and runs
- * on the core's thread.
+ * on the thread that calls zab_step.
  */
 #include <stdint.h>
 

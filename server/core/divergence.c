@@ -38,9 +38,9 @@ int64_t divergence_digest_tree(const struct data_tree *t)
 }
 
 /* Returns a digest of the parts of the tree that do not change when a session or a container
- * expires. The digest leaves out ephemeral znodes and each parent's cversion and pzxid. It also
- * leaves out containers that are unmodified since zxid or never had data, such as the containers of
- * locks. */
+ * expires. The digest leaves out ephemeral znodes, and the cversion and pzxid of every znode. It
+ * also leaves out each container that has not been modified since zxid or has never had data, such
+ * as the container of a lock. */
 static int64_t digest_persistent(const struct data_tree *t, int64_t zxid)
 {
     uint64_t sum = digest_quotas(t);
@@ -109,8 +109,8 @@ struct write_search {
     struct htable sessions; /* sessions that were created after the histories diverged */
     /* Paths of ephemerals that were created after the histories diverged. */
     struct htable ephemerals;
-    /* Sessions from before the histories diverged that have since changed or deleted a znode, and
-     * are still open. */
+    /* The open sessions that were created before the histories diverged, and that have changed or
+     * deleted a znode since then. */
     struct htable editors;
     bool needs_digest; /* true if only the digest can show whether a persistent znode has changed */
     bool is_found;
@@ -140,9 +140,9 @@ static uint64_t hash_session(const struct txn_header *hdr)
     return hash_u64((uint64_t)hdr->session_id, 0);
 }
 
-/* Returns true if a client could miss the ephemeral znode of this create operation on the other
- * side of the diverged histories. That is so if the znode still exists and its session was created
- * before the histories diverged. */
+/* Returns true if a client could notice the loss of the ephemeral znode that this operation
+ * creates, should this server's diverged history be replaced. That is the case if the znode still
+ * exists, and its session was created before the histories diverged. */
 static bool may_be_missed(const struct write_search *s, const struct txn_op *create)
 {
     const struct txn_header *hdr = &create->txn.hdr;
@@ -155,7 +155,8 @@ static bool may_be_missed(const struct write_search *s, const struct txn_op *cre
  * shows whether the znode is ephemeral or a container. */
 enum subject {
     SUBJECT_PIN,
-    /* An ephemeral that was created after the histories diverged, and that no client can miss. */
+    /* An ephemeral znode that was created after the histories diverged, and whose loss is treated
+     * as harmless. */
     SUBJECT_TRANSIENT,
     SUBJECT_NEW_CONTAINER, /* a container that the current txn creates */
     SUBJECT_OTHER,
@@ -169,13 +170,15 @@ enum verdict {
     WRITE,
     /* The operation counts as a write if the digest of the persistent znodes has changed. */
     BY_DIGEST,
-    /* The operation counts as a write if the digest of the persistent znodes has changed, or if its
-     * session was created before the histories diverged and is still open. */
+    /* The operation counts as a write if the digest of the persistent znodes has changed. It also
+     * counts if the operation's session was created before the histories diverged and is still
+     * open. */
     EDIT,
 };
 
-/* Decides whether an operation counts as a client's write, by the kind of znode. This table and
- * digest_persistent together implement the table in docs/reference/serving-alone.md. */
+/* This table says whether an operation counts as a client's write, for each kind of znode and
+ * operation. Together with digest_persistent, it implements the rules in
+ * docs/reference/serving-alone.md. */
 /* clang-format off */
 static const enum verdict verdicts[SUBJECTS][OPERATIONS] = {
     /*                          CREATE     SET_DATA  SET_ACL   DELETE    EXPIRE */

@@ -15,8 +15,9 @@
 #include "server/core/history.h"
 #include "server/tree/data_tree.h"
 
-/* What has become of a member that left its quorum, so that the histories diverged. The values are
- * stored on disk and sent to other servers, so they must not change. */
+/* The state of a member that left its quorum to serve alone, so that its history diverged from that
+ * of the other members. The values are stored on disk and sent to other servers, so they must not
+ * change. */
 enum divergence_stage {
     DIVERGENCE_NONE,
     DIVERGENCE_STANDALONE, /* the member has run standalone, and has had no leader since then */
@@ -35,15 +36,18 @@ struct divergence {
     enum divergence_stage stage;
     int64_t sid; /* the id of the member that left its quorum */
     struct divergence_point point;
-    int64_t epoch; /* the epoch in which the stage was reached; 0 at DIVERGENCE_STANDALONE */
-    /* True if this server was a member with its own data when it joined the side that left the
-     * quorum, and those data had no client write after the point where the histories diverged. */
+    /* The epoch in which `stage` got its current value; 0 for DIVERGENCE_STANDALONE. */
+    int64_t epoch;
+    /* True if this server can confirm that it never received the client writes that the old quorum
+     * may have logged after `point` (F16). The flag is set by the member that left the quorum, and
+     * by a member that later joined it with data that had no such write. */
     bool is_witness;
-    /* If the member that left had been following a lone voter (a server that had itself left its
-     * quorum), this is that voter's id. The field point is then where that voter's history
-     * diverged. */
+    /* The member `sid` may have been following another server that had itself left its quorum to
+     * serve alone. In that case parent_sid is the id of that other server, and `point` is where the
+     * other server's history diverged. */
     int64_t parent_sid;
-    /* The zxid at which the member left the voter parent_sid, or 0 if it followed no such voter. */
+    /* The zxid at which the member `sid` stopped following the server parent_sid, or 0 if there is
+     * no such server. */
     int64_t parent_zxid;
     /* The zxid and the epoch of the previous time that histories diverged, or 0 if they never
      * did. */
@@ -54,13 +58,13 @@ struct divergence {
 /* Returns a digest of everything that clients have written to the tree. Takes time proportional to
  * the number of quotas. */
 int64_t divergence_digest_tree(const struct data_tree *t);
-/* Returns the point at which a server's history diverges if the server leaves its quorum with the
- * tree t. zxid is how far the server's history reaches (see zxid_position). Walks the whole
- * tree. */
+/* Returns the point at which a server's history diverges if the server leaves its quorum now. t is
+ * the server's tree, and zxid is the end of its history (see zxid_position). The function walks the
+ * whole tree. */
 struct divergence_point divergence_point_at(const struct data_tree *t, int64_t zxid);
-/* Returns the record of diverged histories for the member sid, which leaves its quorum at the given
- * point. old is the member's current record. If old is still open (see divergence_is_open) and has
- * an earlier point, the new record keeps the earlier point. */
+/* Returns a new struct divergence for the member sid, which leaves its quorum at the given point.
+ * `old` describes the member's previous divergence. If divergence_is_open(old) is true and `old`
+ * has an earlier point, the result keeps that earlier point. */
 struct divergence divergence_begin(const struct divergence *old, enum divergence_stage stage,
                                    int64_t sid, struct divergence_point point);
 
@@ -86,30 +90,33 @@ static inline bool divergence_is_same(const struct divergence *a, const struct d
            a->point.zxid == b->point.zxid;
 }
 
-/* If the servers with the records a and b both have the history of the same lone voter (a server
- * that left its quorum), returns the zxid up to which they share that history. Otherwise returns
- * 0. */
+/* Checks whether two servers share the history of one server that left its quorum to serve alone. a
+ * and b are the divergence records of the two servers. Returns the zxid up to which they share that
+ * history, or 0 if they do not share it. */
 int64_t divergence_find_shared(const struct divergence *a, const struct divergence *b);
 
-/* Selects whether divergence_has_writes counts a change of an ephemeral znode, such as a lock's
- * entry, as a write if the session was created before the histories diverged. */
+/* Selects how divergence_has_writes treats ephemeral znodes, such as those of locks, whose session
+ * was created before the histories diverged. Changes to these znodes either count as writes or are
+ * ignored. */
 enum divergence_locks { DIVERGENCE_LOCKS_COUNT, DIVERGENCE_LOCKS_IGNORED };
 
 /*
- * Returns true if the history contains a client's write after the point where the histories
- * diverged.
+ * Returns true if a client has written to this server's history after the point where it diverged
+ * from another history.
  *
- * Creating or closing a session, changing a pin (a mount's znode below /zookeeper/zkfs) and the
- * expiry of a znode do not count as writes. A change of an ephemeral znode counts only if its
- * session was created before the point and still exists, because that client could miss the change
- * on the other side. If the txns in memory are inconclusive or do not reach back to the point, the
- * function compares digests, which walks the whole tree.
+ * The following do not count as writes: creating or closing a session, the expiry of a znode, and
+ * changes to the znodes that mounts keep below /zookeeper/zkfs. A change of an ephemeral znode
+ * counts only if its session was created before the point and still exists. That client could
+ * notice that its change is missing from the other history.
+ *
+ * If the txns in memory are inconclusive or do not reach back to the point, the function compares
+ * digests of the tree, which requires a walk of the whole tree.
  */
 bool divergence_has_writes(const struct data_tree *t, const struct history *h,
                            struct divergence_point point, enum divergence_locks locks);
 /* Returns the zxid up to which the history is known to have every committed txn. This is normally
- * the given zxid. It is an earlier zxid only if the txns in memory show that a quorum skipped
- * epochs there, because the quorum needed a member that had lost its data (D7). */
+ * the argument zxid. The result is earlier if the txns in memory show a large jump in epochs there.
+ * Such a jump means that a quorum depended on a member that had lost its data (D7). */
 int64_t divergence_find_complete(const struct history *h, int64_t zxid);
 
 /* Appends the record f as a line of text: "\n#fork=1," and then the fields in the order of the

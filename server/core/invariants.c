@@ -78,8 +78,9 @@ static const char *of_role(const struct zab *z)
 
 struct zab_marks invariants_mark(const struct zab *z)
 {
-    /* Between two roles the server may reload its state from disk, and the disk may have been
-     * replaced. The accepted epoch is therefore allowed to decrease at that time. */
+    /* After the server has given up one role (such as follower) and before it takes the next, it
+     * may reload its state from a disk that has been replaced. The accepted epoch is therefore
+     * allowed to decrease at that time. */
     int64_t promised = z->is_draining ? INT64_MIN : z->accepted_epoch;
     return (struct zab_marks){ promised, z->history.delivered_zxid, z->is_serving };
 }

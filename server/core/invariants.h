@@ -3,17 +3,17 @@
 #define SERVER_CORE_INVARIANTS_H
 
 /*
- * Checks the invariants that must hold after each step of Zab, whatever other servers have sent.
- * They are the part of the ensemble's rules (tests/sim/truth.h) that a single server can check. A
- * server that continued after a violation could lose data that it has acknowledged, so zab_step
- * terminates the process. Each check takes constant time and does no I/O.
+ * Checks the invariants that must hold after each call of zab_step, whatever other servers have
+ * sent. They are those rules of the ensemble (tests/sim/truth.h) that a single server can check.
+ * zab_step terminates the process after a violation, because the server could otherwise lose data
+ * that it has acknowledged. Each check takes constant time and does no I/O.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 struct zab;
 
-/* The state before a step of Zab, which is kept to check that the step does not move the accepted
+/* The state before a call of zab_step. It is kept to check that the call does not move the accepted
  * epoch or the delivered zxid backwards. */
 struct zab_marks {
     int64_t accepted_epoch;

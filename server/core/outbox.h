@@ -3,9 +3,9 @@
 #define SERVER_CORE_OUTBOX_H
 
 /*
- * Collects the core's actions over many steps, so that the I/O layer can execute them together,
- * with one write per connection and one fsync for all log entries. The I/O layer owns the outbox
- * and empties its fields. The module itself does no I/O.
+ * Collects the actions from many calls of peer_step, so that the I/O layer can execute them
+ * together, with one write per connection and one fsync for all log entries. The I/O layer owns the
+ * outbox and empties its fields. The module itself does no I/O.
  */
 #include <stdbool.h>
 
@@ -18,8 +18,8 @@ struct outbox {
     struct buf log_batch;
     struct list dirty; /* clients that got PEER_DO_FLUSH, each linked once through client.dirty */
     bool snapshot_due; /* set by PEER_DO_SNAPSHOT */
-    /* The log message about the first exceeded soft quota (PEER_DO_TELL_QUOTA) since the I/O layer
-     * last emptied this buffer. */
+    /* A log message about an exceeded soft quota (PEER_DO_TELL_QUOTA). Only the first such message
+     * is kept until the I/O layer empties this buffer. */
     struct buf quota_note;
 };
 

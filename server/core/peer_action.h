@@ -3,11 +3,12 @@
 #define SERVER_CORE_PEER_ACTION_H
 
 /*
- * Defines the actions that the server's core requests from the I/O layer. The core passes each
- * action to a single callback, in the order in which it decides on them. The callback runs in the
- * middle of a step, because an action may refer to the tree as it is at that moment. Examples are a
- * snapshot for a learner, and the ephemerals of a session that is ending. The I/O layer keeps
- * actions that can wait in an outbox (outbox.h).
+ * Defines the actions that the server's state machine (the core) requests from the I/O layer. The
+ * core passes the actions to a single callback, in the order in which it produces them. The
+ * callback runs while peer_step is still executing, because an action may need the tree as it is at
+ * that moment. For example, the action may start a snapshot for a learner, or audit the ephemerals
+ * of a session that is ending. The I/O layer stores the actions that can wait, and executes them
+ * later (outbox.h).
  */
 #include <stdint.h>
 
@@ -30,15 +31,15 @@ enum peer_action_type {
      * sessions. */
     PEER_DO_SNAPSHOT,
     PEER_DO_TELL_QUOTA, /* Log that a soft quota is exceeded, as described by `excess`. */
-    /* Execute the replication action in `zab`. The core handles some replication actions itself,
+    /* Execute the replication action in `zab`. peer_step handles some replication actions itself,
      * such as appending to the log, delivering txns and completing syncs. */
     PEER_DO_ZAB,
-    /* The core emits the two audit actions only if peer_config.is_audited is set. */
-    /* Audit the request in `write`. Its txn is the last that was applied, and the core replies to
-     * the request next. */
+    /* The two audit actions are emitted only if peer_config.is_audited is set. */
+    /* Write an audit line for the request in the field `write`. The request's txn has just been
+     * applied, and the client has not received the reply yet. */
     PEER_DO_AUDIT_WRITE,
-    /* Audit the end of the session in `session_end`. The core is about to close that session and
-     * delete its ephemerals. */
+    /* Audit the end of the session in `session_end`. That session is about to be closed, and its
+     * ephemerals still exist. */
     PEER_DO_AUDIT_SESSION_END,
 };
 
@@ -66,7 +67,7 @@ struct peer_action {
     };
 };
 
-/* Executes the action, or stores it for later. The callback must not step the core. */
+/* Executes the action, or stores it for later. The callback must not call peer_step. */
 typedef void peer_action_fn(void *arg, const struct peer_action *a);
 
 #endif

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Limits the memory that unsent replies use (W12). A read stays at the head of its client's queue
- * until there is room for its reply. The first matching row applies:
+ * Limits the memory that unsent replies use (W12). A read request stays at the head of its client's
+ * queue until there is enough memory for its reply. The first of these rules that matches decides
+ * what happens to a read:
  *
- *   condition                                            the read
- *   the unsent output and the reply together are small   is answered
- *   the unsent output exceeds the client's limit         waits until that output is sent
- *   the server has room, and no client waits for room    is answered
- *   the reply alone is small                             waits until the unsent output is sent
- *   otherwise                                            waits for PEER_REPLY_ROOM, in FIFO order
+ *   1. If the client's unsent output and the reply together are small, the read is answered.
+ *   2. If the unsent output exceeds the client's limit, the read waits until that output is sent.
+ *   3. If the server has memory for replies and no client waits for it, the read is answered.
+ *   4. If the reply alone is small, the read waits until the unsent output is sent.
+ *   5. Otherwise the read waits for the event PEER_REPLY_ROOM, in FIFO order.
  *
- * A read must not see a later write of its session, so it cannot be deferred once such a write has
- * been submitted. The server therefore submits a write only if it expects the replies to the
- * earlier reads to fit.
+ * A read must not see a later write of its session, so the read cannot be deferred once such a
+ * write has been submitted. The server therefore submits a write only if it expects to have memory
+ * for the replies to the earlier reads.
  */
 #include "server/core/peer_parts.h"
 
@@ -105,9 +105,9 @@ static void resume(struct peer *p, struct client *c)
     peer_continue_client(p, c);
 }
 
-/* Handles progress in sending a client's output, and resumes the client if it was waiting for its
- * output to drain. Also renews the session, because the I/O layer may have stopped reading the
- * client's pings. */
+/* Called when some of a client's output has been sent. Resumes the client's requests if they were
+ * waiting for that output and all of it has been sent. Also renews the session, because the I/O
+ * layer may have stopped reading the client's pings. */
 void peer_on_progress(struct peer *p, struct client *c)
 {
     if (c->session) {

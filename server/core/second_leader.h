@@ -3,8 +3,8 @@
  * Decides whether the ensemble has a second leader. This leader repeatedly probes the voters that
  * do not follow it, to find out which server they follow.
  *
- * One or two replies that name another leader prove nothing. A former leader that was paused finds
- * all the probes when it resumes, and replies to them just before it steps down.
+ * One or two replies that name another leader prove nothing. For example, a former leader may have
+ * been suspended. When it resumes, it replies to all the queued probes just before it steps down.
  */
 #ifndef SERVER_CORE_SECOND_LEADER_H
 #define SERVER_CORE_SECOND_LEADER_H
@@ -18,8 +18,9 @@ enum { SECOND_LEADER_CERTAIN = 3 };
 /* The evidence of a second leader. When this server becomes the leader, all fields except grace
  * must be zero. */
 struct second_leader {
-    /* The number of extra probes to allow, because an elected server may still be waiting for its
-     * quorum. */
+    /* The number of probes, in addition to SECOND_LEADER_CERTAIN, that must name another leader
+     * before that leader is reported. They allow for an elected server that is still waiting for
+     * its quorum. */
     int grace;
     /* The number of consecutive probes, before the latest probe, whose replies named another
      * leader. */

@@ -24,8 +24,8 @@ struct snapshot_schedule {
     int64_t snap_count;
     bool scales;
     int64_t interval_txns; /* the number of txns left in the current snapCount interval */
-    /* The txns and bytes that remain until the log is as large as the tree was at the last
-     * snapshot. Both are 0 or less unless `scales` is set. */
+    /* The number of txns and of bytes that must still be logged before the log is as large as the
+     * tree was at the last snapshot. Both numbers are 0 or less unless `scales` is set. */
     int64_t tree_txns;
     int64_t tree_bytes;
 };

@@ -62,9 +62,9 @@ static struct report parse_report(struct slice text)
     return (struct report){ (enum report_kind)fields[0], fields[1] != 0, fields[2], fields[3] };
 }
 
-/* Limits the rate of queries to the server sid, and returns true if a query may be sent now. A
- * server that sees no divergence of histories replies to a query with a plain vote, and that vote
- * must not trigger the next query at once. */
+/* Returns true if this server may now query the server sid about diverged histories. The queries
+ * are rate-limited. A server that sees no divergence replies with a plain vote, and without the
+ * limit that vote would trigger the next query at once. */
 static bool may_query(struct zab *z, int64_t sid)
 {
     int64_t *next_ms = &z->divergence.next_query_ms[(uint64_t)sid % QUORUM_SERVERS_MAX];
@@ -152,8 +152,9 @@ void zab_divergence_ask_again(struct zab *z)
     }
 }
 
-/* Suspends this server's election while the other server r leads alone with client writes in a
- * diverged history. A second leader would only add to the writes that an operator must merge. */
+/* Suspends this server's election if the other server r is leading alone, and clients have written
+ * to r's diverged history. A second leader would only create more writes that an operator must
+ * merge. */
 static void suspend_election(struct zab *z, const struct rival *r, const struct notification *n)
 {
     if (z->role == STATE_LOOKING && !zab_is_lone(z) && n->state == STATE_LEADING &&
@@ -165,9 +166,9 @@ static void suspend_election(struct zab *z, const struct rival *r, const struct 
 
 /* ---- yielding and overtaking ----------------------------------------------------------------- */
 
-/* Gives up this server's txns after the point where the histories diverged, by marking the server
- * as needing a snapshot. A DIFF cannot continue such a history, because the other side may have
- * different txns with the same or lower zxids. */
+/* Marks this server as needing a snapshot from the leader, which will replace the txns after the
+ * point where the histories diverged. Synchronising by DIFF would not work, because the leader may
+ * have different txns with the same or lower zxids. */
 static void give_up_tail(struct zab *z, const struct rival *r)
 {
     if (z->history.logged_zxid >= 0 && zab_position(z) > r->point.zxid) {
@@ -190,10 +191,10 @@ static void join_side(struct zab *z, const struct rival *r)
     }
 }
 
-/* Returns true if this server may now give up its diverged history for that of the server r. A lone
- * voter (a server that left its quorum) first waits for a report, which shows whether r has every
- * txn before the point of divergence. Any other server gives up a role as leader or learner only if
- * r's side wants it as a member. */
+/* Returns true if this server may now give up its diverged history, and adopt the history of the
+ * server r. If this server left its quorum to serve alone, it first waits for a report from r,
+ * which shows whether r has every txn before the divergence. Any other server may do so during an
+ * election. If it is a leader or a learner, it does so only if r wants it as a member. */
 static bool may_yield_now(const struct zab *z, const struct rival *r, const struct notification *n)
 {
     if (zab_is_lone(z)) {
@@ -216,10 +217,14 @@ static enum divergence_outcome yield(struct zab *z, const struct rival *r,
     return DIVERGENCE_ELECT_AGAIN;
 }
 
-/* Returns true if this leader must give its member list a later version, so that the server r,
- * whose history has diverged, can adopt the list (F15). If neither side has client writes, a lone
- * voter (a server that left its quorum) prevails, unless the other side has removed it from the
- * members. Between two lone voters, the higher sid prevails. */
+/*
+ * Returns true if this leader must give its member list a later version, so that the server r can
+ * adopt the list and give up its diverged history (F15).
+ *
+ * If neither server has client writes since the divergence, the server that left its quorum to
+ * serve alone wins, unless the other members have removed it from their list. If both servers left
+ * to serve alone, the one with the higher sid wins.
+ */
 static bool must_overtake(const struct zab *z, const struct rival *r, bool is_written)
 {
     bool is_rival_lone = divergence_is_lone_voter(&r->divergence, r->sid);
@@ -278,8 +283,9 @@ static bool is_vote_ahead(const struct zab *z, const struct notification *n)
             (n->peer_epoch == z->current_epoch && n->zxid >= z->history.logged_zxid));
 }
 
-/* Handles a notification from a former fellow member, when this server has run standalone and is
- * now a candidate under the old member list (F17). */
+/* Handles an election notification from another member of this server's old ensemble. This server
+ * has run standalone in the meantime, and is now taking part in that ensemble's election again
+ * (F17). */
 static enum divergence_outcome meet_former_members(struct zab *z, const struct rival *r,
                                                    const struct notification *n, bool is_written)
 {
@@ -368,10 +374,10 @@ enum divergence_outcome zab_divergence_on_vote(struct zab *z, int64_t from,
 
 /* ---- checking and becoming a leader ---------------------------------------------------------- */
 
-/* Returns true if this server has run standalone, and the leader has a versioned member list and
- * does not share this server's record of the divergence. Votes do not always reveal this: a peer
- * repeats its last vote on a new connection, and a vote from the first election has no list
- * version. */
+/* Returns true if this server has run standalone, and the leader belongs to the ensemble that this
+ * server left. Such a leader has a versioned member list, and does not share this server's
+ * divergence record. The votes do not always reveal this situation, because a peer repeats its last
+ * vote on a new connection, and a vote from the first election has no list version. */
 static bool is_former_member(const struct zab *z, const struct rival *leader)
 {
     int64_t version;
@@ -380,8 +386,8 @@ static bool is_former_member(const struct zab *z, const struct rival *leader)
            comment_line_parse(leader->text, listed_key, &version, 1) && version > 0;
 }
 
-/* A learner checks its leader for a diverged history even though it has checked the votes, because
- * the other voters can elect a server whose votes this server ignored. */
+/* A learner checks whether its leader has a diverged history, although it has already checked the
+ * votes for that. The other voters can elect a server whose votes this learner ignored. */
 bool zab_divergence_admit_leader(struct zab *z, struct slice leaderinfo)
 {
     struct ensemble *e = &z->ensemble;

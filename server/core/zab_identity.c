@@ -113,21 +113,22 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
         zab_look(z, "another member has data, and this one has never had a znode");
         return false;
     }
-    /* Report the unrelated database if the conflict cannot resolve itself: either both servers have
-     * data, or only this server has data but it is not a voter, so the leader will not yield to
-     * it. */
+    /* Log the unrelated database if the servers cannot resolve the conflict by themselves. They
+     * cannot if both have data. They also cannot if only this server has data but is not a voter,
+     * because a leader discards its database only for a voter. */
     if (verdict == IDENTITY_CONFLICT ||
         (verdict == IDENTITY_PREVAIL && n->state == STATE_LEADING && !ensemble_is_self_voter(e))) {
         tell_unrelated(z, sid);
     }
-    /* A leader or learner may handle an unrelated server's notification, because it only sends a
-     * reply. That reply informs the sender of the conflict. */
+    /* A leader or learner may process a notification from a server with an unrelated database,
+     * because its only reaction is to send a reply. That reply informs the sender of the
+     * conflict. */
     return is_compatible(verdict) || z->role != STATE_LOOKING;
 }
 
-/* Returns true if following this leader would destroy the data in the files of a server that
- * abstains from voting. Such a server announces no database id, but its files may be the only copy
- * of a database (I7). */
+/* Returns true if following this leader would destroy the data in this server's files. The check
+ * applies only while this server abstains from voting. The server then announces no database id,
+ * although its files may be the only copy of a database (I7). */
 static bool would_lose_doubtful_data(const struct zab *z, const struct identity *leader,
                                      const struct lineage *lineage)
 {
@@ -195,8 +196,9 @@ bool zab_discard_standalone_history(struct zab *z)
     return true;
 }
 
-/* Returns true if the voter sid has a database, or would create an empty database before this
- * server does because its id is lower. */
+/* Returns true if the voter sid can be expected to vote without this server's help. That is the
+ * case if the voter has a database. It is also the case if the voter has a lower id, because
+ * servers with lower ids create an empty database first. */
 static bool votes_before_self(const void *arg, int64_t sid)
 {
     const struct zab *z = arg;
@@ -205,8 +207,9 @@ static bool votes_before_self(const void *arg, int64_t sid)
 }
 
 /* The server creates an empty database only after it has received a vote from every other voter, so
- * the best existing history takes part in the election. Only as many servers create a database as a
- * quorum needs, so they cannot elect a leader among themselves. */
+ * that the best existing history takes part in the election. Only the servers that are needed to
+ * complete a quorum create a database. These servers are too few to elect a leader among
+ * themselves. */
 void zab_complete_first_quorum(struct zab *z)
 {
     const struct ensemble *e = &z->ensemble;

@@ -8,12 +8,13 @@
 #include "server/core/identity.h"
 #include "server/core/zab.h"
 
-/* Appends the comment line that identifies this server's database to a message. */
+/* Appends the line "#database=...", which identifies this server's database, to a message. */
 void zab_print_identity(const struct zab *z, struct buf *out);
-/* Appends the comment line that describes the origin of this server's database, for LEADERINFO. */
+/* Appends the line "#lineage=...", which describes the origin of this server's database, to a
+ * LEADERINFO packet. */
 void zab_print_lineage(const struct zab *z, struct buf *out);
-/* Returns true if this server has a history without a database id, which may have begun on an
- * emptied disk (I6). Sets *origin_id to the id that the history would get, or to 0 if the history
+/* Returns true if this server's history has no database id, and so may have begun on an emptied
+ * disk (I6). Sets *origin_id to the database id that the history would get, or to 0 if the history
  * has never had a znode. */
 bool zab_may_be_unrelated(const struct zab *z, int64_t *origin_id);
 
@@ -35,12 +36,13 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n);
 bool zab_admit_leader(struct zab *z, struct slice leaderinfo);
 
 /* Returns true if the zxids of the accepted leader can be compared with the zxids in this server's
- * log. They cannot if this server has a database id and only one of the two servers has a full
- * id. */
+ * log. They can if this server has no database id. Otherwise identity_is_full must give the same
+ * result for the database ids of both servers. */
 bool zab_is_leader_akin(const struct zab *z);
 
-/* Discards this server's history if it comes from running standalone and has no user znodes. Call
- * it before the first election. Returns true if the history is being discarded. */
+/* Discards this server's history if the server produced it while running standalone, and the
+ * history has no user znodes. Call this function before the first election. Returns true if the
+ * history is being discarded. */
 bool zab_discard_standalone_history(struct zab *z);
 /* Lets a server without a database create an empty database, if a new ensemble could not otherwise
  * elect a leader (I4). */

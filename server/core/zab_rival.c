@@ -32,9 +32,9 @@ int64_t zab_own_epoch(const struct zab *z)
     return listed > z->current_epoch ? listed : z->current_epoch;
 }
 
-/* Returns true if this server has missed the member list that was activated in the given epoch. The
- * server's own epoch does not show this, because both sides of diverged histories may hold
- * elections. */
+/* Returns true if this server has not seen the member list that was activated in the given epoch.
+ * Comparing the server's current epoch is not enough, because after histories have diverged, both
+ * groups of servers may hold elections. */
 static bool is_before(const struct zab *z, int64_t epoch)
 {
     const struct ensemble *e = &z->ensemble;
@@ -72,8 +72,9 @@ bool rival_has_left_us(const struct zab *z, const struct rival *r)
     }
 }
 
-/* Returns true if this server has left its quorum, and the other server r has a member list under
- * which r could replace this server's diverged history. */
+/* Returns true if this server has left its quorum to serve alone, and the server r could replace
+ * the history that this server has written since. Whether r could do so depends on the version of
+ * r's member list. */
 static bool have_we_left(const struct zab *z, const struct rival *r)
 {
     if (zab_was_standalone(z)) {
@@ -123,8 +124,9 @@ static bool may_have_acked(const void *arg, int64_t sid)
     return zxid == 0 || zxid > f->zxid;
 }
 
-/* Returns true if this server's txns after the point of divergence cannot have been committed: so
- * many members are known to have lacked them that the remaining members are not a quorum (F16). */
+/* Returns true if this server's txns after the point of divergence cannot have been committed
+ * (F16). That is the case if the members that may have acknowledged those txns are too few to form
+ * a quorum. */
 static bool is_tail_uncommitted(const struct zab *z, const struct rival *r)
 {
     const struct ensemble *e = &z->ensemble;
@@ -141,9 +143,10 @@ static bool has_same_tree(const struct zab *z, const struct rival *r)
            z->tree->last_zxid >= z->history.logged_zxid;
 }
 
-/* Returns true if this server must protect the txns that it has logged since the histories
- * diverged. A learner of a lone voter (a server that left its quorum) leaves that task to the
- * voter, if the other server r is on that voter's side. */
+/* Returns true if this server is responsible for protecting the txns that it has logged since the
+ * histories diverged. Suppose that this server follows a leader that left its quorum to serve
+ * alone. If the server r belongs with that leader too, the leader is responsible, and this server
+ * is not. */
 static bool answers_for_history(const struct zab *z, const struct rival *r)
 {
     const struct ensemble *e = &z->ensemble;
@@ -161,10 +164,14 @@ static bool answers_for_history(const struct zab *z, const struct rival *r)
            r->divergence.stage == DIVERGENCE_LONE;
 }
 
-/* Returns true if this server has a client's write after the point where the histories diverged. A
- * negative result is cached, because a search can walk the whole tree and every vote repeats it. A
- * member that has run standalone ignores its clients' locks, so that they cannot make a serving
- * quorum give up the locks of its own clients. */
+/*
+ * Returns true if this server has a client's write after the point where the histories diverged. A
+ * negative result is cached, because the search can walk the whole tree, and every vote triggers
+ * it.
+ *
+ * A member that has run standalone does not count its clients' locks as writes. Otherwise those
+ * locks could force a serving quorum to give up the locks of its own clients.
+ */
 static bool search_for_writes(struct zab *z, struct divergence_point point)
 {
     enum divergence_locks locks =

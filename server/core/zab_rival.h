@@ -13,7 +13,7 @@
 struct quorum_config;
 struct zab;
 
-/* The comment line in which a server announces the digest of its tree. */
+/* The start of the line in which a server announces the digest of its tree to other servers. */
 #define RIVAL_TREE_KEY "\n#tree=1,"
 
 /* These values are sent to other servers, so they must not change. */
@@ -22,7 +22,8 @@ enum report_kind { REPORT_NONE, REPORT_QUERY, REPORT_REPLY };
 struct report {
     enum report_kind kind;
     bool has_writes;
-    /* The sender adopts a member list only if the list is from a later epoch than this. */
+    /* The sender of the report adopts another member list only if that list is from a later epoch
+     * than this one. */
     int64_t epoch;
     /* The sender has every committed txn up to this zxid (see divergence_find_complete). */
     int64_t complete_zxid;
@@ -32,11 +33,12 @@ struct report {
  * election notification or the elected leader. */
 struct rival {
     int64_t sid;
-    struct slice text; /* the text of the server's message, including the comment lines */
+    /* The configuration text in the server's message, including any "#key=..." lines. */
+    struct slice text;
     struct divergence divergence;
     struct report report;
-    /* Borrowed. The active member list in the other server's notification, or this server's own
-     * list if there is no notification. */
+    /* A borrowed pointer to the active member list from the other server's notification. If there
+     * is no notification, it points to this server's own list. */
     struct quorum_config *list;
     struct divergence_point point; /* the point after which the two histories can differ */
 };
@@ -55,15 +57,16 @@ int64_t zab_own_epoch(const struct zab *z);
  * ELECTION_RESEND_MAX_MS, because a server in an election can be silent for that long. */
 int64_t zab_contact_timeout_ms(const struct zab *z);
 
-/* Returns true if the divergence that the other server r announces separates its history from this
- * server's. A server without a recorded member list was not a member of the ensemble that r left,
- * and its data may have been copied from r's side. */
+/* Returns true if the server r announces a history that has diverged from this server's, because a
+ * member left this server's ensemble to serve alone. A server without a recorded member list was
+ * not part of that ensemble, and its data may even have been copied from r. */
 bool rival_has_left_us(const struct zab *z, const struct rival *r);
 /* Sets r->point to the point where the histories of this server and the server r diverged. Returns
  * false if the histories have not diverged. */
 bool rival_find_point(const struct zab *z, struct rival *r);
-/* Returns true if this server must protect a client's write that it has logged after r->point, and
- * that the server r therefore lacks. A positive result stays valid for zab_contact_timeout_ms. */
+/* Returns true if this server has a client's write that the server r lacks and that must not be
+ * lost. Only writes after r->point, where the two histories diverged, count. A positive result is
+ * cached for zab_contact_timeout_ms. */
 bool rival_lacks_writes(struct zab *z, const struct rival *r);
 
 #endif
