@@ -17,7 +17,7 @@ enum { NAME_BYTES = 4096, TRIES_MAX = 1000000 };
 struct rule {
     bool is_default;   /* this is the rule DEFAULT, and the other fields are unused */
     int parts;         /* the rule applies to principals with this many components */
-    char *format;      /* owned, as are match, from and to */
+    char *format;      /* owned; the fields `match`, `from` and `to` are owned too */
     pcre2_code *match; /* the pattern that must match; NULL accepts any string */
     pcre2_code *from;  /* the pattern to replace; NULL if the rule has no substitution */
     char *to;          /* the replacement, in PCRE2's syntax */
@@ -73,8 +73,8 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Consumes a decimal number and returns it. Digits are ignored once the value reaches 100, which
- * prevents overflow and is still above every valid value. */
+/* Consumes a decimal number and returns it. To prevent overflow, further digits are ignored once
+ * the value has reached 100. No valid number in a rule is that large. */
 static int take_number(const char **at)
 {
     int value = 0;

@@ -18,11 +18,12 @@ struct principal_rules {
 };
 
 /*
- * Appends the principal's name for ACLs to out: its short name, followed by its host and realm
- * unless the rules remove them. A principal without a realm belongs to default_realm.
+ * Appends to out the name that ACLs use for a Kerberos principal. The name consists of the
+ * principal's short name, followed by its host and realm unless `rules` removes them. A principal
+ * without a realm belongs to default_realm.
  *
- * A principal that has more than two components, or no short name, is appended in full. Without
- * auth_to_local rules, that includes every principal of another realm, so that a foreign user
+ * A principal is appended in full if it has more than two components or no short name. Without
+ * auth_to_local rules, a principal of another realm never has a short name, so that a foreign user
  * cannot get the name of a local user.
  */
 void principal_name_put(const char *principal, const char *default_realm,

@@ -125,8 +125,9 @@ static void take_accepted(struct quorum_auth *l)
     }
 }
 
-/* Handles the result of a step in this server's login to a peer. After sending a token, this server
- * always waits for the peer's reply, because the accepting side sends the last packet. */
+/* Continues this server's login to a peer, after the SASL thread has processed a token. Whenever
+ * this server sends a token, it waits for the peer's reply, because the accepting server sends the
+ * last packet. */
 static void take_connected(struct quorum_auth *l)
 {
     const struct sasl_talk *talk = l->talk;

@@ -3,19 +3,17 @@
 #define SERVER_NET_QUORUM_AUTH_H
 
 /*
- * Quorum authentication is a SASL exchange between two servers at the start of an election or
- * quorum connection:
+ * Implements quorum authentication, which is a SASL exchange between two servers at the start of an
+ * election or quorum connection.
  *
- *      connecting server                       accepting server
- *      magic, status 0, token  -->
- *                                         <--  magic, status 0, token
- *      ...
- *                                         <--  magic, status 1 (success), last token
- *                                              or magic, status -1 (failure)
+ * Each packet consists of a magic number, a status and a SASL token. The connecting server sends
+ * the first packet, and both servers use status 0 while the exchange continues. The accepting
+ * server sends the last packet, with status 1 and the last token on success, or with status -1 on
+ * failure.
  *
  * If the first bytes are not the magic number, the peer is not authenticating, and zoo.cfg decides
- * whether it is accepted. This module performs no I/O: the connection feeds it input and sends its
- * output. Use it only on the event loop's thread.
+ * whether the peer is accepted. This module performs no I/O: the connection's code passes in the
+ * received bytes and sends the output. Use the module only on the event loop's thread.
  */
 #include <stdbool.h>
 
@@ -64,10 +62,11 @@ struct quorum_auth {
     void *arg;
 };
 
-/* These two functions begin authentication on an incoming and an outgoing connection. The state is
- * QUORUM_AUTH_DONE at once if `all` is NULL, or if an outgoing connection has no credentials.
- * Otherwise the event loop calls fn when the state changes or out has more data; these functions
- * never call fn directly. config is borrowed. */
+/* quorum_auth_accept begins authentication on an incoming connection, and quorum_auth_connect on an
+ * outgoing connection. If `all` is NULL, or if there are no credentials for an outgoing connection,
+ * the state becomes QUORUM_AUTH_DONE at once. Otherwise the event loop calls fn whenever the state
+ * changes or `out` has more data to send. These functions never call fn directly. `config` is
+ * borrowed. */
 void quorum_auth_accept(struct quorum_auth *l, const char *peer,
                         const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,

@@ -20,7 +20,8 @@ struct revocation {
     bool by_ocsp;
     struct revocation_cache authorities; /* the CRL cache, shared by the worker threads */
     struct revocation_thread threads[THREADS];
-    unsigned next; /* the thread that got the latest OCSP check; the threads take turns */
+    /* The index of the thread that got the latest OCSP check, for round-robin assignment. */
+    unsigned next;
     struct thread_queue answered;
     struct loop_io answered_io;
     atomic_bool is_stopping;
@@ -167,8 +168,8 @@ struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * c
     xalloc_check(c->chain != NULL);
     c->fn = fn;
     c->arg = arg;
-    /* The check fails closed: this refusal is cleared only when every certificate has been found
-     * valid, so it also applies if the server stops first. */
+    /* Start with an error message, so that the check fails closed. The message is cleared only when
+     * every certificate has been found valid, and so it remains if the server stops before that. */
     snprintf(c->refusal, sizeof(c->refusal), "TLS: certificate refused, nobody was asked about it");
     atomic_init(&c->is_abandoned, false);
     worker_push(&thread_for(r, sk_X509_value(chain, 0))->worker, &c->item);

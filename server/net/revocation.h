@@ -33,8 +33,8 @@ struct revocation_check {
     bool is_answered;         /* the check is complete; used only by the event loop's thread */
     /* The result of the check: a TLS error message, or "" if no certificate has been revoked. */
     char refusal[CERTIFICATE_REFUSAL_BYTES];
-    /* Data that the connection has already received, which the caller keeps here until the check is
-     * complete. */
+    /* Data that arrived on the TLS connection before the revocation check was complete. The caller
+     * keeps the data here until then. */
     struct buf early;
 };
 

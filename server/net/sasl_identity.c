@@ -60,8 +60,9 @@ static char *find_default_realm(void)
     return copy;
 }
 
-/* MIT Kerberos fails every login if it cannot write its replay cache, which is in /var/tmp by
- * default. Returns the name of a cache in data_dir for that case, or NULL. */
+/* Returns the name of a Kerberos replay cache in data_dir if the default location (/var/tmp or
+ * TMPDIR) is not writable, and NULL if no other cache is needed. MIT Kerberos fails every login if
+ * it cannot write its replay cache. */
 static char *choose_replay_cache(const char *data_dir)
 {
     const char *default_dir = getenv("TMPDIR");

@@ -3,15 +3,14 @@
 #define SERVER_NET_SASL_IDENTITY_H
 
 /*
- * Loads the credentials for one kind of SASL login from a section of the JAAS file. What the
- * section holds depends on the direction of the login and on the mechanism:
+ * Loads the credentials for one kind of SASL login from a section of the JAAS file.
  *
- *                        DIGEST-MD5                        GSSAPI
- *      incoming logins   all users and their passwords     this server's Kerberos principal
- *      outgoing logins   this server's user and password   this server's Kerberos principal
+ * With GSSAPI, the section names this server's Kerberos principal. With DIGEST-MD5, a section for
+ * incoming logins lists all users and their passwords, and a section for outgoing logins holds this
+ * server's own user and password.
  *
- * In ZooKeeper, each section has a single mechanism, and the protocol does not transmit its name.
- * Once the credentials are loaded, any thread may read them.
+ * In ZooKeeper, each section has a single mechanism, and the protocol does not transmit the
+ * mechanism's name. Once the credentials are loaded, any thread may read them.
  */
 #include <stdbool.h>
 
@@ -31,7 +30,8 @@ struct sasl_identity_options {
     /* For outgoing logins, the peer's Kerberos principal as SERVICE/HOST, where _HOST stands for
      * the peer's host name. NULL selects incoming logins. */
     const char *peer_principal;
-    /* Holds the Kerberos replay cache if its default directory is read-only. */
+    /* The directory for the Kerberos replay cache, if the cache's default directory is not
+     * writable. */
     const char *data_dir;
 };
 
@@ -41,8 +41,8 @@ struct sasl_identity {
     /* The service name and the host name of the side that accepts the login. Both are owned. */
     char *service;
     char *host;
-    /* The user and password for outgoing DIGEST-MD5 logins, or NULL for incoming logins and for
-     * Kerberos. These two strings and principal point into `file`. */
+    /* The user and password for outgoing DIGEST-MD5 logins. Both are NULL for incoming logins and
+     * for Kerberos. The strings `user`, `password` and `principal` point into `file`. */
     const char *user;
     const char *password;
     const char *principal; /* this server's Kerberos principal; NULL unless is_kerberos */

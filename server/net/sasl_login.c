@@ -21,7 +21,8 @@ struct sasl_login {
     sasl_callback_t callbacks[CALLBACKS];
     gss_cred_id_t credential; /* owned; this server's Kerberos credential for accepting logins */
     bool has_begun;
-    char *claimed; /* owned, as is name; the user whose password libsasl2 has looked up */
+    /* The user name whose password libsasl2 has looked up. This string and `name` are owned. */
+    char *claimed;
     char *name;
     char error[400];
 };
@@ -162,8 +163,8 @@ struct sasl_login *sasl_login_new(const struct sasl_identity *identity)
     l->callbacks[1] = (sasl_callback_t){ SASL_CB_PROXY_POLICY, SASL_PROC(on_proxy_policy), l };
     l->callbacks[2] = (sasl_callback_t){ SASL_CB_LIST_END, NULL, NULL };
     /* DIGEST-MD5 ends with a token from the server, and SASL_SUCCESS_DATA makes libsasl2 return
-     * that token together with the success. No user realm is passed, so user names have no
-     * realm. */
+     * that token in the same call that reports success. No user realm is passed, so user names have
+     * no realm. */
     int rc = sasl_server_new(identity->service, identity->host, NULL, NULL, NULL, l->callbacks,
                              SASL_SUCCESS_DATA, &l->conn);
     if (rc != SASL_OK) {
@@ -212,9 +213,10 @@ static void tell_failure(struct sasl_login *l, int rc)
     }
 }
 
-/* Sets l->name from the name that the client has authenticated as, and never from the authorization
- * id that it requested. Returns false if there is no such name, or if it is not a configured user,
- * which happens when the client makes up its own realm. */
+/* Sets l->name from the name that the client has authenticated as. The authorization id that the
+ * client requested is never used. Returns false if there is no authenticated name. With DIGEST-MD5,
+ * also returns false if the name is not a configured user, which happens when the client makes up
+ * its own realm. */
 static bool take_name(struct sasl_login *l)
 {
     const struct sasl_identity *i = l->identity;

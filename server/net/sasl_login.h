@@ -3,13 +3,13 @@
 #define SERVER_NET_SASL_LOGIN_H
 
 /*
- * The server's side of one SASL login. It passes the client's tokens to libsasl2, which implements
- * the mechanisms, and returns the tokens to send back. Each call of sasl_login_take has one of
- * three outcomes:
+ * Implements the server's side of one SASL login. The module passes the client's tokens to
+ * libsasl2, which implements the mechanisms, and returns the tokens to send back.
  *
- *      GOES_ON   send the reply, then pass in the client's next token
- *      DONE      send the reply, if there is one; sasl_login_name is now valid
- *      FAILED    sasl_login_error gives the reason
+ * Each call of sasl_login_take has one of three outcomes. After SASL_LOGIN_GOES_ON, send the reply
+ * and pass in the client's next token. After SASL_LOGIN_DONE, send the reply if there is one, and
+ * get the client's name from sasl_login_name. After SASL_LOGIN_FAILED, sasl_login_error gives the
+ * reason.
  *
  * A call may block on the disk or on DNS, because Kerberos reads its files and looks up the local
  * host. Logins therefore run on a separate thread (server/net/sasl_thread.h).

@@ -51,8 +51,8 @@ struct sasl_talk {
     /* Set this before sasl_talk_free to discard this server's Kerberos ticket for the peer. */
     bool is_refused;
     bool is_over; /* the login was sent to the worker thread only to be freed */
-    /* The caller no longer waits for the result. The worker thread skips the login, which is freed
-     * after it returns to the event loop. */
+    /* True if the caller no longer waits for the result. The worker thread then skips this login,
+     * and the login is freed after the worker thread has handed it back to the event loop. */
     atomic_bool is_abandoned;
 };
 
@@ -72,7 +72,7 @@ struct sasl_talk *sasl_talk_new_to(struct sasl_thread *t, const struct sasl_iden
 /* Passes the peer's token to the worker thread. The event loop calls talk->fn when the token has
  * been processed; this function never calls it directly. Do not pass another token before then. */
 void sasl_talk_say(struct sasl_talk *talk, const uint8_t *token, size_t len);
-/* Ends the login in any state, and has it freed asynchronously. Accepts NULL. */
+/* Ends the login, whatever its state. The memory is freed asynchronously. Accepts NULL. */
 void sasl_talk_free(struct sasl_talk *talk);
 
 #endif

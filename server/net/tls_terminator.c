@@ -29,26 +29,30 @@ struct tls_terminator {
     pthread_t thread;
 };
 
-/* One relayed connection between a client and the owner, which is the service behind the
- * terminator. Bytes stay in the buffers only while the receiving side cannot accept them, and the
- * sending side is not read during that time. */
+/* One relayed connection between a client and the local service behind the TLS terminator, which
+ * the field names call the owner. Bytes stay in a buffer only while the receiver cannot accept
+ * them. During that time, the relay does not read from the sender. */
 struct relay {
     struct list link;
     struct tls_terminator *front;
     struct sockaddr_storage address;
     struct channel client;
     struct loop_io owner; /* the terminator's end of the socket pair */
-    int owners_end; /* the service's end of the socket pair; -1 once it has been handed over */
+    /* The other end of the socket pair, for the code that serves the decrypted connection. It is -1
+     * once the callback `take` has received it. */
+    int owners_end;
     struct buf to_owner;
     struct buf to_client;
-    bool client_is_done; /* the client has stopped sending, or the service has stopped reading */
+    /* True if the client has stopped sending, or if the reader at the other end of the socket pair
+     * has stopped reading. */
+    bool client_is_done;
     bool owner_is_done;
 };
 
 /* ---- relaying -------------------------------------------------------------------------------- */
 
-/* Closes the terminator's end of the socket pair, after which no data pass to or from the
- * service. */
+/* Closes the terminator's end of the socket pair. After that, no more data is exchanged with the
+ * service behind the terminator. */
 static void close_owner(struct relay *r)
 {
     if (!r->owner_is_done) {
@@ -104,8 +108,8 @@ static bool receive_request(struct relay *r)
     return true;
 }
 
-/* Hands the service its end of the socket pair, as soon as the handshake is complete and the
- * client's certificate, if any, is known. */
+/* Passes the other end of the socket pair to the callback `take`. This happens as soon as the
+ * handshake is complete, so that the client's certificate, if any, is known. */
 static void hand_over(struct relay *r)
 {
     const struct tls_terminator_options *o = &r->front->options;
@@ -116,8 +120,8 @@ static void hand_over(struct relay *r)
     }
 }
 
-/* Forwards the client's bytes to the service. A failed send does not end the relay, because the
- * service may have written a response before it closed its end. */
+/* Forwards the client's bytes to the service behind the TLS terminator. A failed send does not end
+ * the connection, because the service may have written a response before it closed its socket. */
 static void pass_request(struct relay *r)
 {
     while (buf_readable(&r->to_owner) > 0 && !r->owner_is_done) {
@@ -138,8 +142,9 @@ static void pass_request(struct relay *r)
     }
 }
 
-/* Reads the service's response into r->to_client. If the service has hung up, reads everything that
- * is left, because the event loop would otherwise keep reporting the hangup. */
+/* Reads the response of the service behind the TLS terminator into r->to_client. If the service has
+ * hung up, reads everything that is left, because the event loop would otherwise keep reporting the
+ * hangup. */
 static void receive_answer(struct relay *r, bool is_hung_up)
 {
     while (!r->owner_is_done && (is_hung_up || buf_readable(&r->to_client) == 0)) {
@@ -156,8 +161,8 @@ static void receive_answer(struct relay *r, bool is_hung_up)
     }
 }
 
-/* Sends the service's response to the client. Returns false if the relay should end, because
- * sending failed or because the service has closed its end and everything has been sent. */
+/* Sends the buffered response to the client. Returns false if the connection should be closed. That
+ * is the case if sending failed, or if the response has ended and has been sent completely. */
 static bool pass_answer(struct relay *r)
 {
     while (buf_readable(&r->to_client) > 0) {
