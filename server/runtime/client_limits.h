@@ -4,9 +4,10 @@
 
 /*
  * Applies backpressure to clients. The module stops reading from clients while the server, or a
- * single client, has too many outstanding requests, and reports to the core how much room there is
- * for replies. It also writes rate-limited log messages when the core hits a limit on sessions,
- * watches or quotas. Call these functions on the event loop's thread.
+ * single client, has too many outstanding requests. It reports to the server's state machine (the
+ * core) how much memory is available for replies. It also writes rate-limited log messages when the
+ * core hits a limit on sessions, watches or quotas. Call these functions on the event loop's
+ * thread.
  */
 #include "server/runtime/admin/admin.h"
 #include "server/runtime/storage/storage.h"
@@ -19,8 +20,8 @@ struct client_limits {
     const struct admin *admin;     /* used to check the backlog of the audit log */
     struct list paused;            /* clients whose input is paused, linked through client.paused */
     bool is_draining;
-    /* The last seen values of the core's counters, and the rate limits of the log messages about
-     * them. */
+    /* The values of the refusal counters when they were last checked, and the rate limits for the
+     * log messages about these refusals. */
     struct limit_reports {
         int64_t sessions_refused;
         int64_t watches_refused;
@@ -37,14 +38,15 @@ struct client_limits {
 
 extern const struct reply_limits client_limits_replies;
 
-/* Reports to the core how many bytes of large replies it may produce, upon which the core answers
- * deferred reads. Call it once per loop iteration. */
+/* Reports to the server's state machine how many bytes it may use for large replies. The state
+ * machine then answers read requests that it had deferred. Call this function once per iteration of
+ * the event loop. */
 void client_limits_grant_room(struct client_limits *s);
-/* Returns true if reads are deferred although there is room for replies, so that the next loop
- * iteration can answer them. */
+/* Returns true if read requests are still deferred although memory is now available for their
+ * replies. The next iteration of the event loop can answer them. */
 bool client_limits_has_replies_due(const struct client_limits *s);
-/* Stops reading from conn if that client or the server has too much outstanding, and logs any
- * limits that were hit. Call it after the core has handled a frame from conn. */
+/* Stops reading from conn if that client or the whole server has too many outstanding requests, and
+ * logs any limits that were hit. Call this function after each frame from conn has been handled. */
 void client_limits_on_request(struct client_limits *s, struct client_conn *conn);
 /* Resumes reading from the client c if its backlog has shrunk enough. Call it after sending replies
  * to c. */
@@ -52,8 +54,7 @@ void client_limits_on_reply(const struct client *c);
 /* Resumes reading from the paused clients if the server is no longer busy. Call it once per loop
  * iteration. */
 void client_limits_turn(struct client_limits *s);
-/* Logs a warning if the core has reported an exceeded soft quota. Call it once per loop
- * iteration. */
+/* Logs a warning if a write has exceeded a soft quota. Call it once per loop iteration. */
 void client_limits_log_quota(struct client_limits *s);
 /* Logs the refusal of a request that exceeds jute.maxbuffer. */
 void client_limits_log_oversized(struct client_limits *s, const struct client_conn *conn,

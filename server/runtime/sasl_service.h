@@ -13,7 +13,8 @@
 #include "server/net/sasl_thread.h"
 #include "server/runtime/base/runtime.h"
 
-/* The state of the SASL service. Before use, its owner must set rt and zero the other fields. */
+/* The server's state for SASL authentication. Before use, the owner of the struct must set rt and
+ * zero the other fields. */
 struct sasl_service {
     struct runtime *rt;
     bool is_open;                  /* true while the SASL threads are running */
@@ -33,7 +34,8 @@ struct sasl_service {
 int sasl_service_start(struct sasl_service *s);
 /* Stops the SASL threads. The caller must have closed all connections. */
 void sasl_service_stop(struct sasl_service *s);
-/* Handles a SASL request from a client. The core receives the result as PEER_CLIENT_SASL. */
+/* Handles a SASL request from a client. The result is passed to peer_step as the event
+ * PEER_CLIENT_SASL. */
 void sasl_service_on_token(struct sasl_service *s, struct client *c, int32_t xid, struct wire *w);
 /* Frees the login state of a client whose connection has closed. */
 void sasl_service_on_close(struct client *c);

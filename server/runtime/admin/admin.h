@@ -18,8 +18,8 @@
 #include "server/runtime/replication/replication.h"
 #include "server/runtime/storage/storage.h"
 
-/* The progress of copying the lists that an admin request needs. The copying is spread over several
- * iterations of the event loop. */
+/* The progress of copying lists of server state, such as sessions or watches, for an admin request.
+ * The copying is spread over several iterations of the event loop. */
 struct list_copy {
     struct question *question; /* the request being served, or NULL if there is none */
     int stage;                 /* which table is being copied */
@@ -81,9 +81,9 @@ void admin_stop(struct admin *admin);
 /* Advances the pending admin requests. Call it once per loop iteration. Returns true if more work
  * is ready. */
 bool admin_turn(struct admin *admin);
-/* Examines the first bytes of a client connection, of which there must be at least four. Returns
- * true if they are a four-letter word, in which case the reply has been written or will be written
- * later. The function serves client_conn_ops.on_word. */
+/* Examines the first bytes of a client connection. The caller must pass at least four bytes.
+ * Returns true if they are a four-letter word, in which case the reply has been written or will be
+ * written later. This function implements the callback client_conn_ops.on_word. */
 bool admin_on_word(struct admin *admin, struct client_conn *conn, const uint8_t *bytes, size_t len);
 
 /* These two functions handle the callbacks of struct storage_ops. They may be called at any time
@@ -91,7 +91,7 @@ bool admin_on_word(struct admin *admin, struct client_conn *conn, const uint8_t 
 void admin_on_snapshot(struct admin *admin, int64_t zxid, int error);
 void admin_on_restored(struct admin *admin, int64_t zxid, const char *reason);
 
-/* These two functions write the audit lines for the core's actions PEER_DO_AUDIT_WRITE and
+/* These two functions write the audit lines for the actions PEER_DO_AUDIT_WRITE and
  * PEER_DO_AUDIT_SESSION_END. */
 void audit_log_write(struct admin *admin, const struct client *c, const struct pending *request,
                      const struct apply_result *result);

@@ -3,8 +3,8 @@
 #define SERVER_RUNTIME_ADMIN_ADMIN_INTERNAL_H
 
 /* Declares the functions that the files of this directory provide to admin.c and to each other. A
- * function that begins a request owns the request q until it passes q to the admin thread, which
- * formats the reply. */
+ * function that starts work on an admin request q takes ownership of q. It later passes q to the
+ * admin thread, which formats the reply. */
 #include "server/runtime/admin/admin.h"
 
 /* ---- access.c ---- */
@@ -49,8 +49,9 @@ bool admin_lists_step(const struct admin *admin, struct list_copy *g);
 
 /* ---- znode_read.c, znode_write.c ---- */
 
-/* Reads the znode that v requests into v. Returns true if the work has used up this loop iteration,
- * in which case the caller must call the function again in a later iteration. */
+/* Reads the znode at v->path, and stores the result in v. Returns true if the function has done
+ * enough work for one iteration of the event loop. The caller must then call it again in a later
+ * iteration. */
 bool admin_read_znode(const struct admin *admin, struct znode_view *v);
 void admin_write_begin(struct admin *admin, struct question *q);
 /* Replies to the writes in progress without waiting for their outcome. */

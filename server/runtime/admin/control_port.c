@@ -184,8 +184,9 @@ void control_port_on_snapshot(struct control_port *port, int64_t zxid, int error
     if (!port) {
         return;
     }
-    /* A server that is not serving reports the end of its synced log as well, because it may have
-     * logged an acknowledged write whose commit never arrived. */
+    /* A server that is not serving also reports the last zxid in its synced log, so that the backup
+     * includes those txns. The log may hold a write that was acknowledged to a client, although the
+     * leader's COMMIT never reached this server. */
     const struct peer *p = port->admin->rt->peer;
     int64_t end_zxid = p->is_serving ? zxid : p->zab.history.synced_zxid;
     list_for_each_safe (it, next, &port->conns) {

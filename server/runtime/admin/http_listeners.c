@@ -21,7 +21,8 @@ struct wanted_port {
     const char *host;
     int port;
     enum channel_mode mode;
-    struct tls_options tls; /* tls and reloads apply in every mode except CHANNEL_PLAIN */
+    /* The fields `tls` and `reloads` are ignored if mode is CHANNEL_PLAIN. */
+    struct tls_options tls;
     bool reloads;
     bool (*greet)(struct http_request *r); /* may be NULL */
     bool (*pages)(struct http_request *r);
@@ -80,9 +81,9 @@ static void close_listener(struct http_listener *e)
     *e = (struct http_listener){ NULL, NULL };
 }
 
-/* Opens one HTTP port. A failure to listen only logs a warning and returns 0, because a monitoring
- * port should not stop a working server. If the port's TLS settings are unusable, returns -EINVAL
- * after logging an error, because the operator has requested that protection. */
+/* Opens one HTTP port. If listening fails, the function only logs a warning and returns 0, because
+ * a monitoring port should not stop a working server. If the port's TLS settings are unusable, the
+ * function logs an error and returns -EINVAL, because the operator has explicitly requested TLS. */
 static int open_listener(struct admin *admin, const struct wanted_port *w, struct http_listener *e)
 {
     int err = open_http(admin, w, &e->http);

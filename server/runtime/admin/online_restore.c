@@ -62,7 +62,8 @@ struct reading {
     struct backup_tree backup;
     int rc;
     const char *reason; /* a static string that says why the snapshot is unreadable, or NULL */
-    /* A static string that says why the clock forbids the restore, or NULL. */
+    /* If the restore must be refused because the host's clock is wrong, a static string that says
+     * what is wrong. Otherwise NULL. */
     const char *clock_error;
 };
 

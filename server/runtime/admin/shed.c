@@ -12,7 +12,9 @@
 static int64_t close_share(struct admin *admin, int percentage)
 {
     int64_t closed = 0;
-    int due = 0; /* how much is due to be closed, in hundredths of a connection */
+    /* Each connection adds `percentage` to this sum, and a connection is closed whenever the sum
+     * reaches 100. */
+    int due = 0;
     list_for_each_safe (it, next, &admin->rt->port.conns.open) {
         due += percentage;
         if (due >= 100) {

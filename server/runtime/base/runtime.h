@@ -4,9 +4,9 @@
 
 /*
  * Holds the state that all modules of the server's I/O layer share: the configuration, the event
- * loop, the core and the client port. This is the lowest module of the layer, and it calls higher
- * modules only through the callback after_step. The state belongs to the event loop's thread, but
- * other threads may read cfg and seed.
+ * loop, the state machine (struct peer) and the client port. This is the lowest module of the
+ * layer, and it calls higher modules only through the callback after_step. The state belongs to the
+ * event loop's thread, but other threads may read cfg and seed.
  */
 #include "server/config/config.h"
 #include "server/config/membership.h"
@@ -27,7 +27,7 @@ struct runtime {
     struct tls_source client_tls; /* open if clients may use TLS */
     struct tls_source quorum_tls; /* open if the connections between servers may use TLS */
     struct auth_options auth;
-    /* The auth schemes that clients must use; the core borrows this buffer. */
+    /* The auth schemes that clients must use; struct peer borrows this buffer. */
     struct buf enforced_schemes;
     int32_t enforced_scheme_count;
     uint64_t seed;
@@ -42,8 +42,8 @@ struct runtime {
         int64_t oversized; /* requests too large to read */
         int64_t auth_failed;
     } stats;
-    /* Called after each step of the core. The core has returned by then, so the callback may step
-     * the core again. */
+    /* Called after each call of peer_step has returned. The callback may therefore call peer_step
+     * again. */
     void (*after_step)(void *arg);
     void *arg;
 };
@@ -53,11 +53,12 @@ static inline bool runtime_is_standalone(const struct runtime *rt)
     return rt->membership.is_alone;
 }
 
-/* Timestamps the event, passes it to the core, and calls after_step. Do not call this function
- * while executing one of the core's actions. */
+/* Timestamps the event, passes it to peer_step, and calls after_step. Do not call this function
+ * from a callback that peer_step has invoked. */
 void runtime_step(struct runtime *rt, struct peer_event *ev);
 void runtime_step_zab(struct runtime *rt, struct zab_event *event);
-/* Calls the callback after_step. Use it when state has changed without a step of the core. */
+/* Calls the callback after_step. Use this function when the server's state has changed without a
+ * call of peer_step. */
 void runtime_after_step(struct runtime *rt);
 /* Stops the event loop because of the fatal error err, a negative errno. The caller must have
  * logged the cause. */

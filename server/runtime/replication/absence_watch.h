@@ -3,10 +3,10 @@
 #define SERVER_RUNTIME_REPLICATION_ABSENCE_WATCH_H
 
 /*
- * Detects when a member whose zoo.cfg has been reduced to its own server.N line may serve alone.
- * The module notifies the core once all other recorded members have been absent for initLimit (F11,
- * core/zab_sole.h). A member that merely does not respond does not count as absent, because it may
- * still be serving. The module runs on the event loop's thread.
+ * Detects when a member may serve alone, after its zoo.cfg has been reduced to its own server.N
+ * line. The module sends ZAB_ON_OTHERS_ABSENT to the state machine once all other recorded members
+ * have been absent for initLimit (F11, core/zab_sole.h). A member that merely does not respond does
+ * not count as absent, because it may still be serving. The module runs on the event loop's thread.
  */
 #include "server/net/election_port.h"
 #include "server/runtime/base/runtime.h"

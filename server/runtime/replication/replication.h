@@ -3,10 +3,10 @@
 #define SERVER_RUNTIME_REPLICATION_REPLICATION_H
 
 /*
- * Connects the ZAB core to the other servers. The module turns traffic on the election and quorum
- * ports into events for the core, and executes the core's replication actions. It passes the
- * actions that involve the disk to the storage module. Call these functions on the event loop's
- * thread.
+ * Connects the ZAB state machine (the core) to the other servers. The module turns traffic on the
+ * election and quorum ports into events for the core, and executes the core's replication actions.
+ * It passes the actions that involve the disk to the storage module. Call these functions on the
+ * event loop's thread.
  *
  * A standalone server may call every function except replication_on_action, and the calls do
  * nothing.
@@ -57,12 +57,13 @@ struct replication {
 int replication_start(struct replication *r);
 void replication_stop(struct replication *r);
 
-/* Executes a replication action (PEER_DO_ZAB) at once, while the core's step is still running. */
+/* Executes a replication action (PEER_DO_ZAB) at once, before peer_step returns. */
 void replication_on_action(struct replication *r, const struct zab *z, const struct zab_action *a);
-/* Passes a pending disk failure to the core, and logs changes of read-only mode. */
+/* Passes a pending disk failure to the ZAB state machine, and logs changes of read-only mode. */
 void replication_after_step(struct replication *r);
-/* Reports closed connections to the core, and sends the next part of the log or snapshot to
- * synchronising learners. Call it once per loop iteration. Returns true if more work is ready. */
+/* Reports closed connections to the ZAB state machine, and sends the next part of the log or
+ * snapshot to synchronising learners. Call it once per loop iteration. Returns true if more work is
+ * ready. */
 bool replication_turn(struct replication *r);
 /* Sends the packets that are queued for other servers. Call it at the end of each loop
  * iteration. */

@@ -104,7 +104,8 @@ void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64
                          const struct notification *n)
 {
     warn_of_other_file(w, z, sid, n);
-    /* Diverged histories have their own message and remedy. */
+    /* Do not report a second leader during a conflict over diverged histories, because that
+     * conflict has its own log message and remedy. */
     if (!zab_divergence_is_refusing(z, clock_now_ms())) {
         notice_second_leader(w, z, sid, n);
     }

@@ -21,8 +21,8 @@ struct split_brain_watch {
  * The replies arrive as votes. Call it only on the leader. */
 void split_brain_probe(struct split_brain_watch *w, const struct zab *z,
                        struct election_port *port);
-/* Checks a vote for signs of split brain, and logs them. Call it before passing the vote to the
- * core. */
+/* Checks a vote for signs of split brain, and logs them. Call it before passing the vote to the ZAB
+ * state machine. */
 void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64_t sid,
                          const struct notification *n);
 
