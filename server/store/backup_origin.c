@@ -11,8 +11,8 @@ struct search {
     bool is_found;
 };
 
-/* Checks whether the backup has this znode of a snapshot, with the same czxid and ctime. Returns
- * false on a match, which stops the reading of the snapshot. */
+/* Checks whether a znode from a snapshot also exists in the backup, with the same czxid and ctime.
+ * Returns false on a match, which stops the reading of the snapshot. */
 static bool compare_znode(void *arg, struct slice path, struct slice data, int64_t acl_id,
                           const struct persisted_stat *stat)
 {

@@ -4,16 +4,16 @@
 
 /*
  * Determines whether a backup is being restored into the data directory that it came from, or onto
- * a rebuilt host (D4). Only a directory that holds the same database as the backup records the
- * epochs that the clients of that database have seen. The directory of a new server does not record
- * them, even if clients have written to the new server.
+ * a rebuilt host (D4). The difference matters for choosing a new epoch. The original directory
+ * records the epochs that the database's clients have seen. The directory of a new server does not,
+ * even if clients have written to the new server.
  */
 #include "server/store/backup_tree.h"
 
-/* Returns true if the directories hold the database that the backup was taken from. That is the
- * case if a snapshot in snapshot_dir has the backup's database id or one of its znodes, or if the
- * log in log_dir has the backup's latest change. Files that cannot be read do not count as
- * evidence. */
+/* Returns true if the directories hold the database that the backup was taken from. One of three
+ * signs is enough: a snapshot in snapshot_dir has the backup's database id, a snapshot has one of
+ * the backup's znodes, or the log in log_dir has the backup's latest change. Files that cannot be
+ * read are ignored. */
 bool backup_is_of_directory(const struct backup_tree *backup, const struct fsops *fs,
                             const char *snapshot_dir, const char *log_dir);
 

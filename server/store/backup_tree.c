@@ -20,9 +20,10 @@ static bool look_at_node(void *arg, struct slice path, struct slice data, int64_
     return true;
 }
 
-/* Determines the zxid of a snapshot that has already been read into info. An operator may have
- * renamed the file, so if neither info nor the name has the zxid, this function reads the file
- * again to find the latest zxid of its znodes. */
+/* Determines the zxid of a snapshot. `info` is the result of reading the snapshot. The zxid
+ * normally comes from `info` or from the file's name, but an operator may have renamed the file. If
+ * neither has the zxid, this function reads the file again to find the latest zxid of its
+ * znodes. */
 static int find_zxid(const struct fsops *fs, const char *dir, const struct version_file *file,
                      const struct snapshot_info *info, int64_t *zxid)
 {

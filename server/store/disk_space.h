@@ -8,15 +8,16 @@
  */
 #include "server/store/fsops.h"
 
-/* Returns true if a snapshot is due because the log written since the last snapshot (log_bytes) is
- * too large for the free space. Never returns true if the new snapshot, whose size is about
- * tree_bytes, would not fit on the disk or would be larger than that log. */
+/* Returns true if a snapshot is due because the log has grown too large for the free space.
+ * log_bytes is the size of the log since the last snapshot, and tree_bytes is the estimated size of
+ * a new snapshot. Returns false if the new snapshot would not fit on the disk, or would be larger
+ * than that log. */
 bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t log_free_bytes,
                                int64_t snapshot_free_bytes);
 
-/* Returns true if an unscheduled snapshot would leave enough room for the next snapshot and for a
- * log of the same size. A server that does not purge old files never regains the space, so it must
- * have far more free space. */
+/* Returns true if the disk has enough space for an unscheduled snapshot. Afterwards, there must
+ * still be space for the next snapshot and for a log of the same size. A server that does not purge
+ * old files never regains the space, so it must have far more free space. */
 bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes, bool purges);
 
 /* Returns true if the disk is so full that old snapshots and logs must be deleted. snapshot_bytes

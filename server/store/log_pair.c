@@ -48,10 +48,10 @@ static int count_logs(const struct fsops *fs, const char *dir, size_t *count)
     return rc;
 }
 
-/* Returns the state when the snapshots expect a log, but log_dir has no logId file. Log files in
- * log_dir are accepted, because an operator may have moved them there without the logId file. An
- * empty log_dir is accepted if the previous log directory is a different one and has no log files
- * either, since no log was ever started. */
+/* Decides whether log_dir belongs to the snapshots, when the snapshots expect a log but log_dir has
+ * no logId file. A log_dir with log files is accepted, because an operator may have moved them
+ * there without the logId file. An empty log_dir is accepted only if the snapshots name a different
+ * log directory that has no log files either. In that case no log was ever started. */
 static enum log_pair_state judge_without_id(const struct fsops *fs, const char *log_dir,
                                             const char *expected_dir, size_t log_count)
 {
@@ -62,9 +62,9 @@ static enum log_pair_state judge_without_id(const struct fsops *fs, const char *
     return log_count > 0 || was_empty ? LOG_PAIR_NEW : LOG_PAIR_MISSING;
 }
 
-/* Returns the state when the snapshot directory has no expectedLog file. Several snapshots without
- * any log are suspicious: a server has several snapshots only if it has logged txns between them,
- * or has received the last snapshot from a leader. */
+/* Decides whether the log belongs to the snapshots, when the snapshot directory has no expectedLog
+ * file. Several snapshots without any log are suspicious: a server has several snapshots only if it
+ * has logged txns between them, or has received the last snapshot from a leader. */
 static enum log_pair_state judge_without_number(const struct version_list *snapshots,
                                                 size_t log_count)
 {

@@ -6,11 +6,11 @@
  * Checks whether a transaction log belongs to the snapshots in the data directory. The two can be
  * mismatched when dataLogDir is set: its disk may be unmounted, an old disk may have been mounted
  * in its place, or the dataLogDir line may have been lost from zoo.cfg. With only its snapshots, a
- * server would start with an outdated tree, and would vote with that tree in elections. To detect
- * this, both directories store the same id:
+ * server would start with an outdated tree, and would vote with that tree in elections.
  *
- *      dataDir/version-2/expectedLog    "1766322000123 /txns/version-2"    (id, last log directory)
- *      dataLogDir/version-2/logId       "1766322000123"
+ * To detect a mismatch, both directories store the same id. The file dataLogDir/version-2/logId
+ * holds only the id, such as "1766322000123". The file dataDir/version-2/expectedLog holds the id
+ * and the last log directory, such as "1766322000123 /txns/version-2".
  *
  * Directories that Apache's server or an older zkserver has written do not have an id yet. They get
  * one when zkserver first starts on them.
@@ -20,10 +20,11 @@
 
 enum log_pair_state {
     LOG_PAIR_GOOD,
-    LOG_PAIR_NEW,      /* an id is missing, but nothing suggests that the log is the wrong one */
-    LOG_PAIR_DOUBTFUL, /* there is no id yet, and there are several snapshots but no log */
-    LOG_PAIR_MISSING,  /* the snapshots had a log, but the log directory has none */
-    LOG_PAIR_FOREIGN,  /* the log belongs to other snapshots, because the ids differ */
+    LOG_PAIR_NEW, /* an id is missing, but nothing suggests that the log is the wrong one */
+    /* The directories have no common id yet, and there are several snapshots but no log. */
+    LOG_PAIR_DOUBTFUL,
+    LOG_PAIR_MISSING, /* the snapshots had a log, but the log directory has none */
+    LOG_PAIR_FOREIGN, /* the log belongs to other snapshots, because the ids differ */
 };
 
 struct log_pair {
@@ -42,9 +43,9 @@ void log_pair_fini(struct log_pair *pair);
  * if the files already record that. Returns 0 or -errno. */
 int log_pair_write(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                    const struct log_pair *pair);
-/* Gives the two directories a common id, unless snapshot_dir already has an id. This function does
- * not check the old log, because it is called when a new log begins after a snapshot, such as a
- * snapshot that a leader has sent. Returns 0 or -errno. */
+/* Marks the two directories as belonging together by giving them a common id, unless snapshot_dir
+ * already has an id. The old log is not checked, because this function is called when a new log
+ * begins, for example after a leader has sent a snapshot. Returns 0 or -errno. */
 int log_pair_begin(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
 #endif

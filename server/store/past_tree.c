@@ -26,9 +26,9 @@ static int fail_too_early(struct replay *r)
 
 /* ---- converting a time to a zxid ------------------------------------------------------------- */
 
-/* Reads the log up to and including the first txn after the point, and sets *zxid to the last txn
- * read that is not after the point. Returns 1 if a txn follows the point, 0 at the end of the log,
- * or an error. */
+/* Reads the log until it has read the first txn after the point `at`. Sets *zxid to the last txn at
+ * or before that point. Returns 1 if a txn follows the point, 0 at the end of the log, or an
+ * error. */
 static int read_until(struct replay *r, struct point at, int64_t *zxid)
 {
     struct txn txn;
@@ -175,9 +175,9 @@ static int fail_mismatch(struct replay *r, size_t index)
                        (uint64_t)r->zxid, r->snapshots.files[index].name);
 }
 
-/* Checks that no txns are missing before the start of an epoch, by applying the txns after zxid up
- * to the epoch's first digest, if the log has one. Returns 0, UNSUITABLE if the digest does not
- * match the tree, or an error. */
+/* Checks that no txns are missing before the start of an epoch. The function applies the txns after
+ * zxid until it reaches one that carries a digest of the tree, and compares that digest. Returns 0,
+ * UNSUITABLE if the digest does not match the tree, or an error. */
 static int check_epoch_start(struct replay *r, size_t index, int64_t zxid)
 {
     struct txn txn;
@@ -240,9 +240,9 @@ static int load_target(struct replay *r, struct target t, const char *root, stru
 
 /* ---- a point in a gap of the log ------------------------------------------------------------- */
 
-/* Returns true if the point lies in a gap that the log has because a leader sent a snapshot. Sets
- * *end_zxid to the last txn before the gap, and *index to the leader's snapshot. The gap ends with
- * the first txn after that snapshot. */
+/* Returns true if the point `at` lies in a gap of the log that arose when a leader sent a snapshot
+ * instead of txns. Sets *end_zxid to the last txn before the gap, and *index to the index of the
+ * leader's snapshot. The gap extends to the first txn after that snapshot. */
 static bool find_gap(struct replay *r, struct point at, int64_t *end_zxid, size_t *index)
 {
     struct txn txn;

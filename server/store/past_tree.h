@@ -22,7 +22,8 @@
 struct past_tree {
     int64_t zxid;    /* the zxid of the last txn that was applied to the tree */
     int64_t time_ms; /* the time of the last txn, or 0 (unknown) if no txn followed the snapshot */
-    bool is_cut_short; /* true if the log has further txns, which do not belong to this history */
+    /* True if the log continues with txns of a different history, which were not applied. */
+    bool is_cut_short;
 };
 
 /* Loads r->tree with its state at the point `at`, where POINT_NONE means the end of the log. Only

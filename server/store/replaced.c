@@ -126,10 +126,10 @@ static int64_t read_branch(const struct fsops *fs, const char *dir)
     return number_file_read(fs, dir, branch_name, &zxid) == 0 ? zxid : -1;
 }
 
-/* Creates the directories in which to save a history that ends at zxid. Reuses the directories of
- * an earlier attempt. However, an existing directory with a different branch_zxid may hold the only
- * copy of other txns, so in that case the new name gets a numeric suffix. Returns 0 or -errno. The
- * caller must call aside_fini even after a failure. */
+/* Creates the directories in which to save a discarded history that ends at zxid. The directories
+ * of an earlier attempt are reused. However, an existing directory with a different branch_zxid may
+ * hold the only copy of other txns, so the new directories then get a numeric suffix. Returns 0 or
+ * -errno. The caller must call aside_fini even after a failure. */
 static int aside_init(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                       int64_t zxid, int64_t branch_zxid, struct aside *out)
 {
@@ -159,7 +159,8 @@ static int aside_init(const struct fsops *fs, const char *snapshot_dir, const ch
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-/* Selects the snapshots or the logs in a directory whose names have a zxid in a given range. */
+/* Selects the snapshot files or the log files of a directory by the zxid in their names, which must
+ * be in a given range. */
 struct selection {
     const char *dir;
     enum version_kind kind;
@@ -266,9 +267,9 @@ static int find_newest(const struct fsops *fs, struct selection s, int64_t *zxid
     return 0;
 }
 
-/* Sets *end to the last zxid in the log and the selected snapshots, which exclude a snapshot that
- * the leader has just sent. If the log is damaged, the first zxid of its last file counts as its
- * end. */
+/* Sets *end to the last zxid in the log and in the selected snapshots. The selection must not
+ * include a snapshot that the leader has just sent. If the log is damaged, the first zxid of the
+ * last log file is taken as the end of the log. */
 static int find_end(const struct fsops *fs, struct selection snapshots, const char *log_dir,
                     size_t entry_bytes_max, int64_t *end)
 {

@@ -6,15 +6,13 @@
  * Keeps the snapshots and txns that this server has to discard when it adopts a leader's history.
  * Normally the discarded txns were never committed. But if members that had lost their disks have
  * led the ensemble, these files may be the only copy of writes that were acknowledged to clients.
- * The files are kept in a separate directory:
  *
- *      version-2                       the history that the leader has sent
- *      version-2.replaced-10000002a    the previous history, which ended at that zxid
- *
- * The file replacedAt in such a directory records when the history was replaced, in milliseconds.
- * Each directory has a snapshot and the log that follows it, so `zkserver export` needs no other
- * files. With a dataLogDir, the logs go to a directory of the same name in dataLogDir. If version-2
- * is a mount point or a symbolic link, the directory is inside version-2 (volume.h).
+ * The files are kept next to version-2, in a directory such as version-2.replaced-10000002a, whose
+ * name gives the last zxid of the discarded history. The file replacedAt in that directory records
+ * when the history was replaced, in milliseconds. Each directory has a snapshot and the log that
+ * follows it, so `zkserver export` needs no other files. With a dataLogDir, the logs go to a
+ * directory of the same name in dataLogDir. If version-2 is a mount point or a symbolic link, the
+ * directory is inside version-2 (volume.h).
  *
  * A directory is kept for a week. If there are more than five, those with the lowest zxids are
  * deleted.
@@ -35,9 +33,10 @@ int replaced_keep_all(const struct fsops *fs, const char *snapshot_dir, const ch
 /* Deletes the version-2.replaced-* directories that are older than a week, and all but the five
  * with the highest zxids. Returns 0 or -errno. */
 int replaced_purge(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
-/* Frees space on a nearly full disk. In each saved history that has a branchAt file, deletes the
- * snapshots and logs that lead up to the zxid in that file, and keeps the txns after that zxid.
- * Returns 0 or -errno. */
+/* Frees space on a nearly full disk by shrinking the version-2.replaced-* directories. If such a
+ * directory has a branchAt file, that file gives the zxid at which the log was truncated. The
+ * function deletes the snapshots and logs up to that zxid, and keeps the truncated txns. Returns 0
+ * or -errno. */
 int replaced_release_bases(const struct fsops *fs, const char *snapshot_dir, const char *log_dir);
 
 #endif

@@ -22,8 +22,9 @@ int replay_fail(struct replay *r, int rc, const char *fmt, ...)
     return rc;
 }
 
-/* Sets r->branch_zxid to the first zxid of the truncated txns in dir. Drops the snapshots at or
- * after that zxid from the list, because they belong to the history that replaced those txns. */
+/* Sets r->branch_zxid to the first zxid in dir, which holds txns that were truncated from the log.
+ * Removes the snapshots at or after that zxid from r->snapshots, because they belong to the history
+ * that replaced those txns. */
 static int find_branch(struct replay *r, const char *dir)
 {
     struct version_list logs;
@@ -95,9 +96,9 @@ int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid)
     return rc;
 }
 
-/* Returns the number of deleted children of n, plus a hash of its czxid if n existed before the
- * gap. The stored cversion counts how many children were created, so subtracting the current
- * children gives the number of deletions. */
+/* Returns the number of deleted children of the znode n. If n was created at or before gap_zxid, a
+ * hash of its czxid is added. The stored cversion counts how many children were ever created, so
+ * the number of deletions is cversion minus the number of current children. */
 static uint64_t sum_own_deletions(const struct znode *n, int64_t gap_zxid)
 {
     uint64_t count = (uint32_t)n->stat.cversion - (uint32_t)n->num_children;
@@ -257,10 +258,9 @@ int replay_read(struct replay *r, struct txn *txn)
 {
     struct txnlog_entry entry = { 0 };
     int rc = read_entry(r, &entry);
-    /* If a running server appends txns while the replay reads the end of the log, the log can look
-     * damaged, with valid txns after the damage. Real damage persists, so the read is retried. No
-     * retry is needed if the last txn was logged after this replay began, because later txns are
-     * not needed. */
+    /* The end of the log can look damaged while a running server is appending to it. Real damage
+     * persists, so the read is retried. If the last txn read was logged after this replay began,
+     * the replay does not need any later txns, and simply ends here. */
     if (rc == -EBADMSG && r->time_ms > r->options.now_ms) {
         return 0;
     }

@@ -71,8 +71,8 @@ struct replay {
     int64_t zxid;    /* the zxid of the last txn read, or the zxid after which reading starts */
     int64_t time_ms; /* the time of the last txn read, or 0 if none has been read */
     int64_t previous_zxid; /* the zxid that precedes the last txn read */
-    /* The last zxid of the previous epoch, as long as the new epoch has had only failed writes.
-     * Otherwise -1. */
+    /* The last zxid of the previous epoch, while the current epoch has logged only failed writes,
+     * which have no digest to check. Otherwise it is -1. */
     int64_t epoch_end_zxid;
     char *error;
 };
@@ -89,20 +89,23 @@ int replay_fail(struct replay *r, int rc, const char *fmt, ...)
 /* Returns the number of snapshots at or before zxid, which is also the index of the first snapshot
  * after zxid. */
 size_t replay_count_snapshots(const struct replay *r, int64_t zxid);
-/* Returns the index of the oldest snapshot from which the log continues without a gap, or the index
- * of the newest snapshot if there is no such snapshot. Sets *time_ms to the time of the first txn
- * after the snapshot, or to 0. This function moves the read position. */
+/* Returns the index of the oldest snapshot whose next txn is in the log. If there is no such
+ * snapshot, returns the index of the newest snapshot. Sets *time_ms to the time of that next txn,
+ * or to 0. This function moves the read position. */
 size_t replay_find_oldest(struct replay *r, int64_t *time_ms);
 
 /* Sets *zxid to the first txn of the newest log file that begins at or before wall_ms, or to -1 if
  * there is no such file. Searches branch_dir first, and then log_dir. Returns 0 or -errno. */
 int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid);
 
-/* Returns a checksum of the Stats in the subtree at path. If the subtree does not exist, the
- * checksum covers the ancestor's count of deleted children instead, which would reveal that the
- * subtree had existed in between. Every change in the subtree alters a Stat permanently, so equal
- * checksums before and after a gap in the log prove that the missing txns did not touch the
- * subtree. */
+/*
+ * Returns a checksum of the Stats in the subtree at path. Every change in the subtree alters a Stat
+ * permanently. Equal checksums before and after a gap in the log therefore prove that the missing
+ * txns did not touch the subtree.
+ *
+ * If the subtree does not exist, the checksum covers the number of deleted children of its nearest
+ * ancestor. That number changes if the subtree was created and deleted during the gap.
+ */
 uint64_t replay_sum_subtree(const struct replay *r, const char *path);
 /* Returns a checksum that changes only when a znode in the subtree at path is deleted. To compare
  * the trees before and after a gap in the log, pass the last zxid before the gap as gap_zxid in

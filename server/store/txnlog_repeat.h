@@ -3,14 +3,14 @@
 #define SERVER_STORE_TXNLOG_REPEAT_H
 
 /*
- * Detects whether a log record repeats an earlier record of a log file byte for byte (L12). When
+ * Detects whether a log record is an exact repeat of an earlier record in a log file (L12). When
  * the synchronisation of an Apache follower fails, the follower logs the same txns again at its
- * next attempt (ZOOKEEPER-4394), which gives a sequence such as 1 2 3 4 5 6 3 4 5 6 7. For a failed
- * multi, only the txn headers must be equal, because Apache's leader changes the types of the
- * multi's operations when it applies the multi.
+ * next attempt (ZOOKEEPER-4394). This gives a sequence of zxids such as 1 2 3 4 5 6 3 4 5 6 7. For
+ * a failed multi, only the txn headers must be equal, because Apache's leader changes the types of
+ * the multi's operations when it applies the multi.
  *
- * Each search continues after the previous match, so a series of repeated records costs only one
- * pass over the file. This module is not thread-safe.
+ * Each search continues after the previous match, so a series of repeated records requires reading
+ * the file only once. This module is not thread-safe.
  */
 #include "server/store/txnlog_file.h"
 
