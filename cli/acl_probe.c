@@ -43,8 +43,8 @@ static void ask(struct client *c, const char *path, struct vec acl, struct probe
         { IMPORT_CHECK, slice_of_str(path), .number = 0 },
         { IMPORT_CREATE, slice_of_str(child), SLICE_NULL, acl, 0 },
         { IMPORT_DELETE, slice_of_str(child), .number = 0 },
-        /* This check always fails, because the new znode has version 0, so the multi changes
-         * nothing. */
+        /* This check expects version 1, but the new znode has version 0. The check therefore always
+         * fails, and the multi changes nothing. */
         { IMPORT_CHECK, slice_of_str(path), .number = 1 },
     };
     struct buf encoded = BUF_EMPTY;

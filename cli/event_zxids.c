@@ -11,7 +11,7 @@ struct noted_event {
     struct queue_item item; /* must be the first member */
     int64_t zxid;
     int type;
-    char *path; /* owned */
+    char *path; /* owned; the path of the znode, including any chroot */
 };
 
 int event_zxids_init(struct event_zxids *z)

@@ -31,9 +31,9 @@ void event_zxids_fini(struct event_zxids *z);
 /* Parses bytes received from the server, and queues the zxid of each watch event in them. Call this
  * from the transport_plan.on_received callback, with that callback's data and len. */
 void event_zxids_receive(struct event_zxids *z, const void *data, size_t len);
-/* Returns the zxid of the oldest queued event that has this type and this path, which is relative
- * to chroot. Removes that event and all older events from the queue. Returns EVENT_ZXID_UNKNOWN if
- * the server has sent no zxid for such an event. */
+/* Finds the oldest queued watch event with this type and path, and returns its zxid. path is
+ * relative to chroot. The event and all older events are removed from the queue. Returns
+ * EVENT_ZXID_UNKNOWN if the server has sent no zxid for such an event. */
 int64_t event_zxids_take(struct event_zxids *z, int type, const char *chroot, const char *path);
 
 #endif

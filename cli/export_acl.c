@@ -8,8 +8,9 @@
 #include "common/proto/opcode.h"
 #include "common/xalloc.h"
 
-/* The digest ids of the entries that mark an ACL as temporary. They end in ":x" so that they stay
- * the same when a server masks the part after the colon. */
+/* The digest ids of the entries that mark an ACL as temporary. A server may mask the part of a
+ * digest id after the colon as "x". These ids already end in ":x", so masking does not change
+ * them. */
 static const char *const mark_ids
     [] = { [IMPORT_MARK_CREATED] = "zkcli-import:x", [IMPORT_MARK_UPDATED] = "zkcli-overwrite:x" };
 
@@ -187,8 +188,8 @@ struct metadata export_acl_find_metadata(struct vec acl)
     return m;
 }
 
-/* If the two ACLs differ in the file's owner, group or type, the appended metadata entry has mode 0
- * and belongs to root, so that only root has access. */
+/* If the two ACLs store different owners, groups or file types, the appended metadata entry has
+ * mode 0 and belongs to root. Only root then has access to the file. */
 void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new)
 {
     if (export_acl_has_equal_metadata(old, new)) {

@@ -15,8 +15,8 @@ struct acl_builder {
 void acl_builder_reset(struct acl_builder *b);
 /* Appends an entry to the ACL, after normalizing it with export_normalize_entry. */
 void acl_builder_add(struct acl_builder *b, struct acl entry);
-/* Appends some entries of acl: those that store POSIX metadata if is_metadata is true, and all
- * other entries if it is false. */
+/* Appends entries of acl to the builder. If is_metadata is true, appends only the entries that
+ * store POSIX metadata (mode, owner and file type). Otherwise appends all the other entries. */
 void acl_builder_add_all(struct acl_builder *b, struct vec acl, bool is_metadata);
 /* Returns the ACL built so far. The result is valid until the builder changes. */
 struct vec acl_builder_vec(const struct acl_builder *b);
@@ -32,16 +32,18 @@ bool export_acl_has_equal_metadata(struct vec a, struct vec b);
 struct metadata export_acl_find_metadata(struct vec acl);
 /* Returns true if the ACL grants world:anyone all the permissions in perms. */
 bool export_acl_grants_world(struct vec acl, int32_t perms);
-/* Returns true if acl grants the read permission to unauthenticated clients (by a world or ip
- * entry) to which neither the ACL a nor the ACL b grants it. */
+/* Returns true if `acl` would let an unauthenticated client read a znode, although neither of the
+ * ACLs `a` and `b` lets that client read. Such a client is admitted by a world or ip entry. */
 bool export_acl_adds_anonymous_reader(struct vec acl, struct vec a, struct vec b);
 bool export_acl_has_auth(struct vec acl);
 
-/* Appends entries that grant only the permissions that both the old and the new ACL grant, which
- * may be no entries at all. Returns true if these entries grant less than the old ACL does. */
+/* Appends entries that grant only the permissions that the old and the new ACL have in common.
+ * Appends nothing if there are no such permissions. Returns true if the result grants less than the
+ * old ACL does. */
 bool acl_builder_add_common_access(struct acl_builder *b, struct vec old, struct vec new);
-/* Appends a POSIX metadata entry that permits only what the metadata of both the old and the new
- * ACL permit. Appends nothing if neither ACL has a metadata entry. */
+/* Appends the ACL entry that stores POSIX metadata (mode, owner and file type). The new entry
+ * permits only the access that the metadata in both `old` and `new` permits. Appends nothing if
+ * neither ACL has such an entry. */
 void acl_builder_add_common_metadata(struct acl_builder *b, struct vec old, struct vec new);
 /* Appends each entry of acl that grants all permissions. */
 void acl_builder_add_owners(struct acl_builder *b, struct vec acl);
@@ -54,8 +56,9 @@ enum import_mark {
     IMPORT_MARK_UPDATED,
 };
 
-/* Appends the two entries of a temporary ACL: one that grants all permissions to the session's
- * logins, and one that marks the ACL as temporary. */
+/* Appends the two entries that an import adds to a temporary ACL. The first grants all permissions
+ * to the identities with which this session has authenticated. The second marks the ACL as
+ * temporary. */
 void acl_builder_add_temporary(struct acl_builder *b, enum import_mark mark);
 enum import_mark export_acl_find_mark(struct vec acl);
 

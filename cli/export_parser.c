@@ -80,8 +80,9 @@ static bool parse_end(struct export_parser *p, json_t *object)
            (p->path.len > 0 || fail(p, "the export has no znode"));
 }
 
-/* Checks that path is in sort order, and that its parent is a readable znode earlier in the export.
- * p->record must still hold the previous record. */
+/* Checks that path sorts after the previous path in the export. Also checks that the parent znode
+ * appeared earlier, and is not marked as unreadable. p->record must still hold the previous
+ * record. */
 static bool check_position(struct export_parser *p, struct slice path)
 {
     struct slice previous = p->record.znode.path;
@@ -244,8 +245,9 @@ size_t export_count_tokens(const char *line, size_t len)
     return count;
 }
 
-/* Checks whether the first line of a file reveals a known format other than an export, such as
- * gzip. Returns an error message for that format, or NULL. */
+/* Checks whether the first line of the input belongs to a known file format that is not an export,
+ * such as gzip. Returns an error message that names the format, or NULL if no format is
+ * recognized. */
 static const char *describe_other_format(const char *line, size_t len)
 {
     static const struct {

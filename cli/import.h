@@ -46,8 +46,9 @@ enum import_kind {
     IMPORT_CHECK,
     /* Raises a znode's sequence counter by creating and deleting a child `number` times. */
     IMPORT_COUNT,
-    /* Writes a znode's data again, unchanged, so that mounts notice its new file mode: setACL alone
-     * fires no watch. This write is allowed to fail. */
+    /* Writes a znode's data again, unchanged, so that zkfs mounts notice the znode's new file mode.
+     * The mode is stored in the ACL, and a setACL alone fires no watch. This write is allowed to
+     * fail. */
     IMPORT_TOUCH,
 };
 
@@ -59,17 +60,18 @@ struct import_op {
     int32_t number; /* the expected version; for IMPORT_COUNT, the increment of the counter */
 };
 
-/* The phases of an import, in order. IMPORT_NARROW, which restricts ACLs before any data changes,
- * is a phase of its own because a multi cannot contain a setACL. */
+/* The phases of an import, in order. IMPORT_NARROW restricts ACLs before any data changes. It is a
+ * separate phase because a multi request cannot contain a setACL. */
 enum import_phase { IMPORT_NARROW, IMPORT_CONTENT, IMPORT_COUNTERS, IMPORT_PHASES };
 
 /* The writes that an import will send, and counts for its summary. Initialize it to all zeros. */
 struct import_plan {
-    /* The encoded operations (struct import_op) of each phase. They stay empty in a dry run. */
+    /* The encoded operations (struct import_op), in one temporary store (spool) for each phase. The
+     * spools stay empty in a dry run. */
     struct spool phase[IMPORT_PHASES];
-    /* The operations that set the final ACLs, with one spool for each depth in the tree. They are
-     * sent after all other phases, deepest level first, because a final ACL may hide a subtree from
-     * a second run of the import. */
+    /* The operations that give znodes their final ACLs, in one spool for each depth in the tree.
+     * They are sent last, starting with the deepest level. The reason is that a final ACL may lock
+     * this session out of a subtree, which a second run of the import could then not finish. */
     struct spool *final_acls;
     size_t depth_count;
     size_t operations;
@@ -77,10 +79,11 @@ struct import_plan {
     size_t updated;
     size_t deleted;
     size_t kept; /* znodes that differ from the source, but that IMPORT_KEEP leaves unchanged */
-    /* Znodes that an earlier, interrupted import completed, and that this session can no longer
-     * read. */
+    /* The number of znodes that an earlier, interrupted import has completed. They are not
+     * compared, because their final ACLs do not let this session read them. */
     size_t finished;
-    /* Znodes that lose their POSIX metadata entry, because the source znode has no such entry. */
+    /* The number of znodes that lose their stored mode and owner (the POSIX metadata entry of the
+     * ACL), because the source znode has no such entry. */
     size_t modes_removed;
 };
 
@@ -97,14 +100,15 @@ bool import_op_is_split(const struct client *c, const struct import_op *create);
 enum cli_status import_plan(struct import_plan *plan, struct subtree *source,
                             struct subtree *target, const struct import_options *options);
 enum cli_status import_apply(struct import_plan *plan, struct subtree_job *job, int32_t batch_max);
-/* Prints that the temporary file of a spool cannot be used, and returns CLI_FAILED. err is the
- * cause, as -errno. */
+/* Prints an error saying that the import cannot use a temporary file, and returns CLI_FAILED. err
+ * is the cause, as -errno. */
 enum cli_status import_refuse_spool(struct subtree_job *job, int err);
 
 /* Sends the count operations that are encoded in ops. Several operations are sent as one multi. */
 struct answer *import_send(struct client *c, const struct buf *ops, int32_t count);
-/* Returns the index of the operation that failed, given the reply a to a request with count
- * operations. Returns 0 if the reply does not identify an operation. */
+/* Returns the index of the operation that made a request fail. `a` is the server's reply, and count
+ * is the number of operations in the request. Returns 0 if the reply does not identify an
+ * operation. */
 int32_t import_failed_index(const struct answer *a, int32_t count);
 
 /* An ACL probe finds out from the server what an ACL would permit this session. It sends a multi
@@ -116,9 +120,10 @@ struct acl_probe {
 
 void acl_probe_init(struct acl_probe *probe, struct client *client);
 void acl_probe_fini(struct acl_probe *probe);
-/* Tests a create of path with this ACL. path must not exist, but its parent must. Returns ZOK, or
- * the error that the create would fail with. Sets *may_fill to whether the session could then read
- * the new znode, and create and delete its children. */
+/* Asks the server whether path could be created with this ACL, without creating it. path must not
+ * exist, but its parent must. Returns ZOK, or the error that the create would fail with. *may_fill
+ * is set to true if the session could read the new znode, and could create and delete its
+ * children. */
 int acl_probe_run(struct acl_probe *probe, const char *path, struct vec acl, bool *may_fill);
 
 #endif

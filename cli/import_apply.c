@@ -9,12 +9,12 @@
 enum {
     MAXBUFFER_BYTES = 1048575,
     MULTI_BYTES = MAXBUFFER_BYTES - 4096,
-    /* The bytes that one operation needs in addition to its path, data and ACL, whether in the
-     * request, the transaction or the reply. */
+    /* The overhead of one operation in bytes, in addition to its path, data and ACL. This allowance
+     * covers the operation's size in the request, in the transaction and in the reply. */
     OP_BYTES = 32,
     STAT_BYTES = 68,
-    /* An allowance for the session's identities, with which the server replaces an `auth` ACL
-     * entry. */
+    /* Extra bytes to allow for an `auth` ACL entry, which the server expands into the identities
+     * with which the session has authenticated. */
     LOGIN_BYTES = 512,
     IN_FLIGHT_REQUESTS = 128,
     IN_FLIGHT_BYTES = 2 * MULTI_BYTES,
@@ -213,8 +213,9 @@ enum cli_status import_apply(struct import_plan *plan, struct subtree_job *job, 
     rewind_spools(&w, plan->final_acls, plan->depth_count);
     for (int phase = 0; phase < IMPORT_PHASES; phase++) {
         apply_phase(&w, &plan->phase[phase]);
-        /* Do not wait after the content phase, so that the operations that raise sequence counters
-         * can share its last multi. */
+        /* Wait for all replies after each phase, except after IMPORT_CONTENT. The operations of the
+         * next phase, which raise sequence counters, can then go into the same multi as the last
+         * content changes. */
         if (phase != IMPORT_CONTENT) {
             drain(&w);
         }

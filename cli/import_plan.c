@@ -13,8 +13,8 @@
 enum {
     CONFLICTS_SHOWN = 20,
     /* Testing an ACL on the server costs a round trip. After this many distinct ACLs, the planner
-     * tests only the ACLs of new parents, and any other invalid ACL is detected only when it is
-     * written. */
+     * keeps testing only for new znodes that will get children. An invalid ACL on any other znode
+     * is then detected only when the import writes it. */
     LEAF_PROBES_MAX = 1000,
 };
 
@@ -24,8 +24,8 @@ struct ancestor {
     struct ancestor *parent;
     char *path;   /* the absolute path */
     size_t depth; /* 0 for the root of the import */
-    /* How far the znode's sequence counter will be below the source's, unless the import raises
-     * it. */
+    /* The amount by which the import must raise this znode's sequence counter (the number of its
+     * next sequential child) to match the counter of the source znode. */
     int64_t missing;
     enum import_mark mark; /* the mark that an interrupted import left in the znode's ACL */
     bool is_created;
@@ -42,13 +42,14 @@ struct planner {
     enum cli_status status;
     size_t conflicts;
     struct ancestor *top;
-    /* If holds_create is true, held contains the create operation for the current znode. The
-     * planner holds it back until it knows whether the znode has children. */
+    /* If holds_create is true, `held` contains the create operation for the current znode. The
+     * planner delays this operation until it knows whether the znode has children. */
     bool holds_create;
     struct buf held;
     struct acl_probe probe;
-    /* The probe that probe_below uses. It has a separate cache of results, because its trial
-     * creates may fail for lack of permission on the parent. */
+    /* Tests ACLs on the server for probe_below. Its results are cached separately from those of
+     * `probe`, because its trial creates may fail merely for lack of permission on the parent
+     * znode. */
     struct acl_probe update_probe;
     struct acl_builder acl;
     struct acl_builder interim;
@@ -80,8 +81,8 @@ static void emit(struct planner *p, enum import_phase phase, struct import_op op
     emit_to(p, &p->plan->phase[phase], op);
 }
 
-/* Adds an operation to the last stage of the import, which sets the final ACLs, at the depth of the
- * current znode. */
+/* Adds an operation on the current znode to the last stage of the import, which sets the final
+ * ACLs. The operations of that stage are grouped by the znode's depth in the tree. */
 static void emit_final(struct planner *p, struct import_op op)
 {
     struct import_plan *plan = p->plan;
@@ -129,9 +130,9 @@ static void conflict(struct planner *p, const char *text)
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
-/* Tests acl on the server with a trial create. The trial uses the path of the current znode's
- * topmost ancestor that does not exist yet, or else the znode's own path. Returns ZOK, or the error
- * that the create would fail with. */
+/* Tests acl on the server with a trial create. A create needs an existing parent, so if ancestors
+ * of the current znode do not exist yet, the trial uses the path of the topmost missing ancestor.
+ * Returns ZOK, or the error that the create would fail with. */
 static int probe(struct planner *p, struct vec acl, bool *may_fill)
 {
     const struct ancestor *a = p->top;
@@ -145,9 +146,9 @@ static int probe(struct planner *p, struct vec acl, bool *may_fill)
     return rc;
 }
 
-/* Returns false if the server reports that, with this ACL on the current znode, the session could
- * not read the znode or create and delete its children. Reports a conflict if the server rejects
- * the ACL as invalid. */
+/* Tests on the server whether acl would lock this session out of the current znode. Returns false
+ * if the session could not read the znode, or could not create and delete its children. Reports a
+ * conflict if the server rejects the ACL as invalid. */
 static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
 {
     bool may_fill = true;
@@ -225,8 +226,9 @@ static struct vec combine(struct planner *p, struct vec access, struct vec metad
     return acl_builder_vec(&p->acl);
 }
 
-/* Returns the ACL that the imported znode should get. This is the source's ACL or, if the user
- * passed -acl, that option's ACL combined with the source's POSIX metadata. */
+/* Returns the ACL that the imported znode should get, which is normally the source's ACL. If the
+ * user passed `-acl`, the permissions come from that option, and only the POSIX metadata comes from
+ * the source. */
 static struct vec wanted_acl(struct planner *p, const struct export_znode *source)
 {
     if (p->options->acl.count == 0) {
@@ -285,12 +287,14 @@ static bool has_full_access(struct planner *p, struct vec acl)
 }
 
 /*
- * Returns the ACL that the current znode has while its data and children change. This ACL grants
- * only what both the old and the new ACL grant, except that the session's logins get all
- * permissions if anything was restricted.
+ * Returns the temporary ACL that protects the current znode while the import changes its data and
+ * children. This ACL grants only what both the old and the new ACL grant. If that is less than the
+ * old ACL grants, an extra entry gives all permissions to the identities with which this session
+ * has authenticated.
  *
- * A session without a login may lose its own access under such an ACL. In that case the old
- * permissions stay in place, and a change of the data is reported as a conflict.
+ * An unauthenticated session cannot have such an entry. If the restricted ACL would not give that
+ * session full access, the old permissions stay in place, and any change to the data is reported as
+ * a conflict.
  */
 static struct vec interim_acl(struct planner *p, struct vec old, struct vec new, bool sets_data)
 {
@@ -310,9 +314,9 @@ static struct vec interim_acl(struct planner *p, struct vec old, struct vec new,
     return acl_builder_vec(b);
 }
 
-/* Plans the change of the current znode's ACL. The ACL is first restricted and only later replaced,
- * so that the old data is never accessible under the new ACL, nor the new data under the old
- * ACL. */
+/* Plans the change of the current znode's ACL in two stages. The import first restricts the ACL,
+ * and sets the new ACL only after the data has changed. The new ACL therefore never exposes the old
+ * data, and the old ACL never exposes the new data. */
 static void plan_acl(struct planner *p, const struct export_record *target, struct vec acl,
                      bool sets_data)
 {
@@ -339,9 +343,16 @@ static bool has_metadata(struct vec acl)
     return export_acl_find_metadata(acl).state != METADATA_NONE;
 }
 
-/* Returns the ACL that an existing znode should get. With -acl, the znode keeps its permissions,
- * unless an interrupted import left it with a temporary ACL. It then also keeps its POSIX metadata
- * if the source has none, unless that metadata gives it a special type, such as a symbolic link. */
+/*
+ * Returns the ACL that an existing znode should get.
+ *
+ * If the user passed `-acl`, the znode keeps its current permissions. The exception is a znode that
+ * an interrupted import left with a temporary ACL.
+ *
+ * A znode that keeps its permissions takes its POSIX metadata from the source. If the source has
+ * none, a regular file or directory keeps its own metadata, but a special file, such as a symbolic
+ * link, loses it.
+ */
 static struct vec wanted_acl_of_existing(struct planner *p, const struct export_znode *source,
                                          struct vec old)
 {
@@ -355,7 +366,8 @@ static struct vec wanted_acl_of_existing(struct planner *p, const struct export_
 }
 
 /* Returns true if an interrupted import appears to have created the current znode without setting
- * its value, which is too large for a create request. */
+ * its value. This can happen when the value is too large for a create request, and must be sent in
+ * a separate setData. */
 static bool lacks_split_value(struct planner *p, const struct export_znode *source,
                               const struct export_record *target)
 {
@@ -392,8 +404,8 @@ static void limit_update(struct planner *p, struct update *u, const struct expor
     }
     p->plan->kept++;
     if (p->top->mark != IMPORT_MARK_NONE) {
-        /* The znode keeps data that differs from the source's, so set the wanted ACL only if it
-         * gives no additional access to that data. */
+        /* The znode keeps its own data, which differs from the source's data. Replace the temporary
+         * ACL only if the final ACL gives no additional access to that data. */
         u->sets_acl = export_acl_is_subset(u->acl, target->znode.acl);
         if (!u->sets_acl) {
             subtree_warn(p->target, source->path,
@@ -446,8 +458,9 @@ static void plan_update(struct planner *p, const struct export_znode *source,
 
 /* ---- the walk -------------------------------------------------------------------------------- */
 
-/* Removes the current znode from the stack, and plans the operations that must follow those on its
- * descendants: raising its sequence counter, or deleting it. */
+/* Removes the current znode from the planner's stack, after all its descendants have been planned.
+ * Also plans the operations that had to wait for the descendants: raising the znode's sequence
+ * counter, or deleting the znode. */
 static void pop(struct planner *p)
 {
     struct ancestor *a = p->top;

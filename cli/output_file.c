@@ -10,8 +10,9 @@
 
 #include "common/xalloc.h"
 
-/* Creates a temporary file next to the target file. If the target exists, old is its status, and
- * the temporary file gets its owner and mode. The mode is copied only if the owner can be set. */
+/* Creates a temporary file next to the target file. `old` is the stat of the target, or NULL if the
+ * target does not exist. The temporary file gets the target's owner and mode, but if the owner
+ * cannot be set, the mode is not copied either. */
 static FILE *open_temporary(struct output_file *out, const struct stat *old)
 {
     out->target = old ? realpath(out->name, NULL) : xstrdup(out->name);

@@ -11,7 +11,7 @@
 
 struct output_file {
     FILE *file;
-    const char *name; /* borrowed */
+    const char *name; /* borrowed; the file name as the caller gave it */
     char *target;     /* the name with symbolic links resolved */
     char *temporary; /* the path of the temporary file, or NULL if the output is written directly */
 };

@@ -3,8 +3,8 @@
 #define CLI_SPOOL_H
 
 /* A spool is temporary storage for messages. The caller first writes all messages, and then reads
- * them back in the same order. Once they exceed a few megabytes, they are moved from memory to an
- * unnamed file in $TMPDIR. The functions that can fail return 0 or -errno. */
+ * them back in the same order. When the messages exceed a few megabytes, the spool moves them from
+ * memory to an unnamed file in $TMPDIR. The functions that can fail return 0 or -errno. */
 #include <stdio.h>
 
 #include "common/proto/wire.h"

@@ -3,13 +3,13 @@
 #define CLI_SUBTREE_H
 
 /*
- * Reads a subtree, from an export file or from the servers, as a stream of records, one for each
- * znode, in the sort order of an export. The commands export, import, diff and cp are built on
- * these streams:
+ * Reads a subtree, from an export file or from the servers, as a stream of records. There is one
+ * record for each znode, in the sort order of an export. The commands export, import, diff and cp
+ * are built on these streams.
  *
- *      subtree_file.c --+                  +-- subtree_diff.c
- *                       +-- subtree_join --+
- *      subtree_live.c --+                  +-- import_plan.c --> spool.c --> import_apply.c
+ * subtree_file.c and subtree_live.c produce the streams, and subtree_join pairs the records of two
+ * streams by path. The pairs go either to subtree_diff.c, which prints the differences, or to
+ * import_plan.c, which plans the writes that import_apply.c sends.
  *
  * A function that returns a status other than CLI_OK has already printed the cause. Call these
  * functions only on the main thread.
@@ -31,7 +31,9 @@ struct subtree_job {
 
 struct subtree {
     struct subtree_job *job;
-    const char *root; /* borrowed; the absolute path that messages show for the record "/" */
+    /* The absolute path of the subtree's root (borrowed). Records have relative paths, so messages
+     * put this path in front of them. */
+    const char *root;
     const struct export_record *record; /* the current record, or NULL at the end of the subtree */
     bool keeps_ephemerals; /* if false, subtree_next counts and skips ephemeral znodes */
     enum cli_status (*read)(struct subtree *s);
@@ -45,9 +47,9 @@ enum cli_status subtree_job_end(struct subtree_job *job, enum cli_status status)
 /* Clears the progress indicator, and then reports a failed request with cli_refuse. */
 enum cli_status subtree_job_refuse(struct subtree_job *job, int rc, const char *path);
 
-/* Opens the subtree at root on the servers. The reader keeps many requests in flight, and may or
- * may not see concurrent changes. If root does not exist, the first read fails, unless
- * may_be_missing is true, in which case the subtree is empty. */
+/* Opens the subtree at the path `root` on the servers. The reader keeps many requests in flight,
+ * and may or may not see concurrent changes. If the root does not exist, the first read normally
+ * fails. If may_be_missing is true, a missing root reads as an empty subtree instead. */
 struct subtree *subtree_open_live(struct subtree_job *job, const char *root, bool may_be_missing);
 /* Opens an export file, or standard input if name is "-". If the file cannot be opened, prints the
  * cause and returns NULL. */

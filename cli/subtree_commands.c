@@ -41,7 +41,7 @@ static void print_quota(void *arg, const char *path, const struct quota_limits *
 }
 
 /* Prints a notice for each quota in the subtree. Quotas are not copied with a subtree, because the
- * servers store them outside it, by absolute path. */
+ * servers store them elsewhere in the tree, by absolute path. */
 static void print_quotas(struct cli *cli, const char *path)
 {
     int rc = client_list_quotas(&cli->client, path, print_quota, NULL);
@@ -273,8 +273,8 @@ static enum cli_status import(struct subtree *source, const char *path,
     return status;
 }
 
-/* Imports source at path with the options in args, and closes source. live_root is the path of the
- * source if it is a subtree on the servers, or NULL if it is an export file. */
+/* Imports the subtree `source` to `path`, using the options in args, and then closes the source.
+ * live_root is the path of the source on the servers, or NULL if the source is an export file. */
 static enum cli_status import_with_args(struct subtree *source, const char *path,
                                         const struct command_args *args, const char *live_root)
 {

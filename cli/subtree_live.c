@@ -36,8 +36,9 @@ static void fill_record(struct live_subtree *l, const struct walk_znode *z)
     l->record.aversion = stat->aversion;
 }
 
-/* Returns true if a znode that the session may not read is ephemeral. Newer servers require a
- * permission even to read the Stat, and the result is then false. */
+/* Returns true if z is ephemeral. z is a znode whose data the session may not read, so this
+ * function requests only its Stat. Newer servers deny that request too, and the function then
+ * returns false. */
 static bool is_unreadable_ephemeral(struct live_subtree *l, const struct walk_znode *z)
 {
     struct answer *a = client_exists(l->client, z->path, false);

@@ -8,8 +8,8 @@
 #include "common/progress.h"
 #include "common/xalloc.h"
 
-/* Returns true if path is a pin, an internal znode that only keeps an ACL in use. A pin has no
- * children, and its ACL often admits only another user. */
+/* Returns true if path is a pin, which is an internal znode that exists only to keep an ACL in use
+ * on the servers. A pin has no children, and often only another user may read it. */
 static bool is_pin(const struct client *c, const char *path)
 {
     char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));

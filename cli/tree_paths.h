@@ -4,10 +4,12 @@
 
 /*
  * Lists the paths of a subtree in the order of `ls -R`: first a znode's children, sorted by name,
- * and then the descendants of each child in turn. Many requests are in flight at once, and
- * concurrent changes may or may not be seen. The internal znodes that keep ACLs in use (pins, see
- * client/libzookeeper/acl_pins.h) are left out unless the walk starts at them. Call these functions
- * only on the main thread.
+ * and then the descendants of each child. Many requests are in flight at once, and concurrent
+ * changes may or may not be seen.
+ *
+ * zkfs creates some internal znodes only to keep ACLs in use (see client/libzookeeper/acl_pins.h).
+ * These znodes are left out, unless the listing starts at one of them or at their parent. Call
+ * these functions only on the main thread.
  */
 #include <stdbool.h>
 #include <stddef.h>
