@@ -7,8 +7,9 @@
  * strings. */
 
 /* Returns the directory that holds the SASL and OpenSSL modules shipped in the binary tarball.
- * symbol is the address of a function in the library that will load the modules. Returns NULL if
- * that library is the system's copy, which finds its own modules. */
+ * `symbol` is the address of a function in the library that will load the modules. Returns NULL if
+ * the program uses the system's copy of that library, because the system's copy finds its own
+ * modules. */
 char *install_path_of_modules(const void *symbol);
 
 /* Returns the location of the package's documentation, as text for the output of --help. */

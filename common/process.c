@@ -37,10 +37,14 @@ static ssize_t read_text(const char *path, char *out, size_t size)
     return got >= 0 ? (ssize_t)len : -1;
 }
 
-/* Returns true if /proc belongs to our own PID namespace. In the /proc of another namespace, a pid
- * would name a different process. The NSpid line lists one pid for each namespace from that of
- * /proc down to ours, and is absent on a kernel without PID namespaces. A positive result is
- * cached, because it does not change. */
+/*
+ * Returns true if /proc belongs to our own PID namespace. In the /proc of another namespace, a pid
+ * would name a different process.
+ *
+ * The NSpid line of /proc/self/status lists one pid for each nested namespace, from the namespace
+ * of /proc down to ours, so a single pid means that /proc is ours. A kernel without PID namespaces
+ * has no such line. A true result is cached, because it does not change.
+ */
 static bool is_proc_ours(void)
 {
     static atomic_bool is_ours;

@@ -14,10 +14,13 @@
 
 enum { PROCESS_LINE_BYTES = 512 };
 
-/* Reads as much of /proc/PID/FILE as fits in out. Each line is truncated to PROCESS_LINE_BYTES, so
- * that a line of unbounded length (Groups in the status file) does not crowd out the rest. Returns
- * false if the file is unavailable: the process has exited, hidepid or a missing CAP_SYS_PTRACE
- * hides it, or /proc belongs to another PID namespace. */
+/*
+ * Reads as much of /proc/PID/FILE as fits in `out`. Each line is truncated to PROCESS_LINE_BYTES,
+ * so that a very long line (such as Groups in the status file) does not crowd out the rest.
+ *
+ * Returns false if the file is unavailable. This happens if the process has exited, if hidepid or a
+ * missing CAP_SYS_PTRACE hides the file, or if /proc belongs to another PID namespace.
+ */
 bool process_read(pid_t pid, const char *file, char *out, size_t size);
 /* Returns the pid of the process that the thread belongs to, or 0 if /proc does not show it. */
 pid_t process_of_thread(pid_t thread);
@@ -46,9 +49,10 @@ bool process_read_stat(pid_t pid, struct process_stat *out);
  * target in /proc, such as "/etc/hosts" or "anon_inode:inotify". It returns false to end the
  * search. */
 typedef bool (*process_descriptor_fn)(void *arg, int fd, const char *target);
-/* Calls the callback `see` for each open descriptor of the process, lowest first, but at most
- * `most` times. Returns true if the callback received every descriptor or ended the search. Returns
- * false if the process has more descriptors than that, or if some cannot be read. */
+/* Calls the callback `see` for each open file descriptor of the process, in ascending order.
+ * Returns true if the callback received every descriptor, or ended the search. Returns false if
+ * some descriptors cannot be read, or if the limit of `most` calls is reached before the last
+ * descriptor. */
 bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, void *arg);
 
 /* Returns the number of descriptors that the process has open, without listing them. Returns 0 if

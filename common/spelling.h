@@ -8,7 +8,7 @@
 /* The state of a search for the name closest to `typed`. Names are compared only up to their first
  * "=", so an option may have its value attached. */
 struct spelling {
-    const char *typed; /* borrowed */
+    const char *typed; /* borrowed; the name that the user typed */
     const char *best;  /* borrowed; the closest name so far, or NULL if no name was close */
     int mistakes;      /* the edit distance between typed and best */
 };

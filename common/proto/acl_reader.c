@@ -66,8 +66,9 @@ static const char *find_entry_end(const char *at, const char *end)
     return at;
 }
 
-/* Returns true if an id appears to contain another ACL entry. Servers accept almost any sasl id, so
- * two entries that are mistaken for one would lock out both users. */
+/* Returns true if an id appears to contain another ACL entry, which suggests a wrong separator.
+ * Servers accept almost any sasl id, so they would store the two entries as one, and both users
+ * would be locked out. */
 static bool contains_entry(const char *id, const char *end)
 {
     static const char *const schemes[] = { "world:", "auth:", "digest:", "ip:", "sasl:", "x509:" };

@@ -8,9 +8,9 @@
  * entry, empty entries, lines that start with #, and a byte-order mark.
  *
  * The scheme ends at the first colon and the permissions start after the last colon, so an id may
- * contain colons, as digest and IPv6 ids do. An id may also contain commas, as x509 ids do: a comma
- * ends an entry only after two colons and, in an x509 entry, only if it is neither escaped nor
- * followed by `TYPE=`.
+ * contain colons, as digest and IPv6 ids do. An id may also contain commas, because a comma ends an
+ * entry only after the entry's second colon. In an x509 entry, a comma also belongs to the id if it
+ * is escaped, or if an attribute such as `OU=` follows it.
  *
  * The audit log also uses acl_perms_format. This module is pure (it does no I/O), and allocates no
  * memory.
@@ -28,7 +28,7 @@ enum acl_fault {
 };
 
 struct acl_reader {
-    const char *pos; /* borrowed */
+    const char *pos; /* the current position in the text, which is borrowed */
     const char *end;
     size_t count; /* the number of entries read so far */
     int line;     /* the line number of the current entry, counted from 1 */

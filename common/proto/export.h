@@ -49,12 +49,13 @@ struct slice export_relative_path(struct slice root, struct slice path);
  * number as memcmp does. It can also compare the bare names of siblings. */
 int export_compare_paths(struct slice a, struct slice b);
 
-/* Returns the ACL entry in a form that does not depend on who read it. A server masks the end of a
- * POSIX metadata entry's id for some sessions, and this function restores it. The returned id may
- * point into scratch. */
+/* Returns the ACL entry in a form that does not depend on which session read it. For sessions
+ * without the admin permission, a server masks the end of a digest id as ":x". If the entry stores
+ * POSIX metadata, this function restores the original ending ":-". The returned id may point into
+ * scratch. */
 struct acl export_normalize_entry(struct acl entry, struct buf *scratch);
-/* Returns true if an export can reproduce the ACL exactly, which requires that no id is masked by
- * the server or contains NUL or invalid UTF-8. */
+/* Returns true if an export can reproduce the ACL exactly. That is impossible if the server has
+ * masked an id (digest:user:x), or if an id contains NUL or invalid UTF-8. */
 bool export_acl_is_exact(struct vec acl);
 /* Returns true if s is UTF-8 and has no control characters other than tab, CR and LF. s must not be
  * empty. */

@@ -21,8 +21,8 @@ enum {
     METADATA_MINOR_BITS = 20,
 };
 
-/* Do not renumber these values: they are stored in the state that a mount's daemon hands over to
- * its successor. */
+/* Do not renumber these values. They are stored in the state that a mount's daemon hands over to
+ * the next daemon, which may belong to another release. */
 enum metadata_state {
     METADATA_UNKNOWN, /* the ACL has not been read yet, or the session may not read it */
     METADATA_NONE,
@@ -30,8 +30,8 @@ enum metadata_state {
     METADATA_INVALID, /* the entry is malformed, or has a later format version */
 };
 
-/* Do not renumber these types: their values are stored in the state that a mount's daemon hands
- * over to its successor. */
+/* Do not renumber these file types. Their values are stored in the state that a mount's daemon
+ * hands over to the next daemon, which may belong to another release. */
 enum metadata_type {
     METADATA_PLAIN, /* a regular file or a directory, depending on the znode's data and children */
     METADATA_LINK,
@@ -50,8 +50,8 @@ struct metadata {
     uint32_t uid;
     uint32_t gid;
     uint32_t device; /* major << METADATA_MINOR_BITS | minor for a device, otherwise 0 */
-    /* True if the mode was meant for a file. If the znode becomes a directory, it then gets an x
-     * (search) bit for each r bit. */
+    /* True if the mode was set for a regular file. If the znode later becomes a directory, the mode
+     * gains an x (search) bit for each r bit. */
     bool implies_search;
 };
 

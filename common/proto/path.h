@@ -20,8 +20,8 @@ enum path_fault {
 };
 
 /* Validates a path, with the same checks in the same order as the Java client. Returns the first
- * fault, or PATH_VALID. If the fault is within a component, *index is set to its position in the
- * path, counted in characters. */
+ * fault, or PATH_VALID. If the fault is within a component, *index is set to the position of the
+ * fault, counted in characters from the start of the path. */
 enum path_fault path_find_fault(struct slice path, int32_t *index);
 bool path_is_valid(struct slice path);
 
@@ -30,8 +30,8 @@ bool path_is_valid(struct slice path);
 enum path_fault path_find_name_fault(struct slice name);
 
 /* Splits the path at its last slash into a parent and a name. The parent of a top-level node is "".
- * Returns false if the path has no slash. The parent is not validated, because a parent that does
- * not exist results in NO_NODE even if its path is malformed. */
+ * Returns false if the path has no slash. The parent is not validated, because the server replies
+ * NO_NODE for any missing parent, even if the parent's path is malformed. */
 bool path_split(struct slice path, struct slice *parent, struct slice *name);
 
 /* Returns path unchanged, except that the root becomes "", as path_split and snapshots spell it. */

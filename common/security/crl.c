@@ -72,18 +72,21 @@ static int verify(X509 *certificate, X509 *issuer, X509_CRL *list)
     return error;
 }
 
-/* Returns true if the cached CRL is still valid and is newer than the downloaded list. This keeps a
- * stale proxy or a replayed response from undoing a revocation. */
+/* Returns true if the cached CRL is still valid and is newer than `list`, the CRL that was just
+ * downloaded. This check keeps a stale proxy or a replayed response from undoing a revocation. */
 static bool is_superseded(const X509_CRL *list, const X509_CRL *cached)
 {
     return cached && check_dates(cached) == X509_V_OK &&
            ASN1_TIME_compare(X509_CRL_get0_lastUpdate(list), X509_CRL_get0_lastUpdate(cached)) < 0;
 }
 
-/* Returns the CRL to use for url, or NULL, and downloads it again if that is due. The caller frees
- * the result. A downloaded CRL replaces the cached CRL only after it has been verified. If the
- * download is invalid and nothing is cached, the download is returned anyway, so that the caller's
- * verification yields the error to report. */
+/*
+ * Returns the CRL to use for url, or NULL if there is none. The caller frees the result.
+ *
+ * The CRL is downloaded again when a refresh is due, and the download replaces the cached CRL only
+ * if it passes verification. If it fails and no CRL is cached, the download is returned anyway. The
+ * caller then verifies it too, and so gets the error to report.
+ */
 static X509_CRL *current_list(struct revocation_cache *a, const char *url, X509 *certificate,
                               X509 *issuer)
 {

@@ -18,7 +18,7 @@ struct http_fetch_request {
     const char *type;      /* the required Content-Type of the response, or NULL for any */
     size_t bytes_max;      /* the maximum size of the response */
     /* The timeout for the whole request. Connecting may use at most HTTP_FETCH_CONNECT_MS of this
-     * time. */
+     * time. A slow DNS lookup is not interrupted, and can exceed both limits. */
     int wait_ms;
     const atomic_bool *is_stopping; /* setting this flag cancels the request */
 };

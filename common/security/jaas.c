@@ -377,9 +377,9 @@ const char *jaas_get(const struct jaas_section *s, const char *name)
     return NULL;
 }
 
-/* Matches only the login module's class name, because the Java package differs between vendors. Any
- * password module is acceptable, since ZooKeeper reads only the module's options, and sites that
- * run Kafka commonly name one of Kafka's modules. */
+/* Looks only for the login module's class name, because the Java package differs between vendors.
+ * Any of the password modules is accepted, since ZooKeeper reads only the module's options. Sites
+ * that run Kafka commonly name one of Kafka's modules. */
 enum jaas_mechanism jaas_get_mechanism(const struct jaas_section *s)
 {
     if (strstr(s->module, "Krb5LoginModule")) {

@@ -36,12 +36,12 @@ struct jaas_section {
 };
 
 /*
- * Parses text, and finds the section called name. The text is modified in place, and must outlive
- * the section. Returns 1 if the section exists, in which case the caller frees *out with
- * jaas_section_fini, and 0 if it does not.
+ * Parses the JAAS configuration in `text`, and finds the section called `name`. The text is
+ * modified in place, and must outlive the section. Returns 1 if the section exists, and 0 if it
+ * does not. After a result of 1, the caller frees *out with jaas_section_fini.
  *
  * On an error, returns -1 and sets *error to a message that the caller frees. The message gives the
- * file, the line if there is one, and the cause, and never quotes the text, except for the name of
+ * file, the line if there is one, and the cause. It quotes nothing from the text except the name of
  * an option.
  */
 int jaas_parse(char *text, size_t len, const char *file, const char *name, struct jaas_section *out,

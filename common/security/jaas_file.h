@@ -14,9 +14,9 @@ struct jaas_file {
     size_t size;
 };
 
-/* Reads the named section from the JAAS file at path. Returns 1 if the section exists, in which
- * case the caller frees *out with jaas_file_fini, and 0 if it does not. If the file cannot be read
- * or parsed, returns -1 and sets *error to a message that the caller frees. */
+/* Reads the named section from the JAAS file at path. Returns 1 if the section exists, and 0 if it
+ * does not. After a result of 1, the caller frees *out with jaas_file_fini. If the file cannot be
+ * read or parsed, returns -1 and sets *error to a message that the caller frees. */
 int jaas_file_read(const char *path, const char *section, struct jaas_file *out, char **error);
 /* Wipes and frees the file's contents. It is safe to call this on a struct that is all zeros. */
 void jaas_file_fini(struct jaas_file *f);

@@ -331,9 +331,9 @@ static int64_t seconds_until_next_refresh(const struct request *r)
     return tgt_s < ticket_s ? tgt_s : ticket_s;
 }
 
-/* Refreshes the TGT and then the service ticket. Returns the message of the first error, or NULL. A
- * failure to renew the TGT does not end the refresh unless the KDC is unreachable, because the old
- * TGT may still be able to obtain service tickets. */
+/* Refreshes the TGT and then the service ticket. Returns the message of the first error, or NULL.
+ * If the TGT cannot be renewed, the old TGT may still be valid, so the service ticket is refreshed
+ * anyway. That second refresh is skipped only if the KDC is unreachable. */
 static char *refresh(struct request *r)
 {
     krb5_error_code err = refresh_tgt(r);

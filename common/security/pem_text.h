@@ -16,7 +16,7 @@
 enum { PEM_LABEL_BYTES = 64 };
 
 struct pem_reader {
-    const char *text; /* borrowed */
+    const char *text; /* borrowed; the text to split into PEM blocks */
     size_t len;
     size_t at;                   /* the offset just after the last block that was read */
     int line;                    /* the line number of the block or the error, counted from 1 */

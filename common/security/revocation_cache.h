@@ -25,8 +25,8 @@ enum revocation_status { REVOCATION_UNKNOWN, REVOCATION_NONE, REVOCATION_REVOKED
 
 struct revocation_endpoint {
     char *url; /* owned; NULL if this slot is unused */
-    /* Owned. The CA that issues the CRL, which is part of the cache key because several CAs may
-     * share a URL. It is NULL for an OCSP responder. */
+    /* The certificate of the CA that issues the CRL (owned), or NULL for an OCSP responder. The
+     * issuer is part of the cache key, because several CAs may share a URL. */
     X509 *issuer;
     X509_CRL *list;   /* owned; the last CRL that passed verification, or NULL */
     int64_t asked_ms; /* the monotonic time of the last request, or 0 if there was none */
@@ -42,16 +42,16 @@ struct revocation_cache {
 void revocation_cache_init(struct revocation_cache *a, const atomic_bool *is_stopping);
 void revocation_cache_fini(struct revocation_cache *a);
 
-/* Returns the cached CRL for this URL and issuer, which the caller frees, or NULL. Sets *is_due to
- * true if it is time to download the CRL again, which is every 30 seconds, or every 5 seconds while
- * no CRL is cached. */
+/* Returns the cached CRL for this URL and issuer, or NULL if there is none. The caller frees the
+ * result. Sets *is_due to true if it is time to download the CRL again. A download is due every 30
+ * seconds, or every 5 seconds while no CRL is cached. */
 X509_CRL *revocation_cache_find_crl(struct revocation_cache *a, const char *url, X509 *issuer,
                                     bool *is_due);
 /* Downloads a CRL in DER or PEM format, without verifying or caching it. Returns the CRL, which the
  * caller frees, or NULL on failure. */
 X509_CRL *revocation_cache_fetch_crl(const struct revocation_cache *a, const char *url);
-/* Records the result of a CRL download. verified is the new CRL, to which the cache takes its own
- * reference. Pass NULL if the download failed, and the cache keeps its previous CRL. */
+/* Records the result of a CRL download. `verified` is the new CRL, and the cache takes its own
+ * reference to it. If the download failed, pass NULL; the cache then keeps its previous CRL. */
 void revocation_cache_add_crl(struct revocation_cache *a, const char *url, X509 *issuer,
                               X509_CRL *verified);
 /* Sends a DER-encoded OCSP request to url. Returns the DER-encoded response, which the caller

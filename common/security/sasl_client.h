@@ -4,13 +4,14 @@
 
 /*
  * Implements the client's side of a SASL exchange with libsasl2. This module does no I/O: the
- * caller passes in the server's tokens, and sends the tokens that it gets back. The client sends
- * the first token.
+ * caller passes in the server's tokens, and sends the client's responses.
  *
- *      begin --take(empty)--> GOES_ON --take(token)--> ... --> DONE or FAILED
+ * Call sasl_client_begin, and then sasl_client_take with an empty token, because the client sends
+ * the first token. While the result is SASL_LOGIN_GOES_ON, pass the server's next token to
+ * sasl_client_take.
  *
- * The mechanism is either DIGEST-MD5, with a user and a password, or GSSAPI, with the ticket that
- * kerberos_ticket_select has selected for this thread.
+ * The mechanism is either DIGEST-MD5 or GSSAPI. DIGEST-MD5 uses a user name and a password. GSSAPI
+ * uses the ticket that kerberos_ticket_select has selected for this thread.
  */
 #include <stdbool.h>
 

@@ -267,9 +267,9 @@ static bool read_content(const struct input *in)
         PKCS12_free(p12);
         return ok;
     }
-    /* Neither test for the format is enough alone: a DER certificate may contain PEM text in an
-     * extension, and a PEM file may begin with '0', which is also the first byte of a DER
-     * sequence. */
+    /* Check both the first bytes and the PEM markers, because neither alone tells DER from PEM. A
+     * DER certificate may contain PEM text in an extension. A PEM file may begin with '0', which is
+     * also the first byte of a DER sequence. */
     bool is_text = pem_text_has_marker(in->bytes, len);
     if (in->bytes[0] == DER_SEQUENCE && (!is_text || in->bytes[1] >= 0x80)) {
         return read_der(in);

@@ -14,8 +14,9 @@
 struct tls_validity {
     int64_t not_before_s;
     int64_t not_after_s;
-    /* The time from which to warn of expiry. This is 30 days before not_after_s, or a quarter of
-     * the expiring certificate's lifetime before it, whichever is later. */
+    /* The time at which expiry warnings begin. This is 30 days before not_after_s. For a
+     * certificate with a lifetime of less than 120 days, the warnings begin when a quarter of the
+     * lifetime is left. */
     int64_t warn_from_s;
     bool is_ended_by_ca; /* true if not_after_s is the expiry of an intermediate CA */
 };
@@ -35,8 +36,8 @@ struct tls_validity_warning {
 struct tls_validity tls_validity_of(SSL_CTX *ctx);
 enum tls_validity_state tls_validity_state(const struct tls_validity *v, int64_t now_s);
 
-/* Returns true if the certificate with the validity `next` may replace the current certificate. A
- * certificate that is expired or not yet valid never replaces a valid certificate. */
+/* Returns true if a new certificate may replace the current certificate, given the validity periods
+ * of both. A certificate that is expired or not yet valid never replaces a valid certificate. */
 bool tls_validity_may_replace(const struct tls_validity *current, const struct tls_validity *next,
                               int64_t now_s);
 
