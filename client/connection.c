@@ -115,8 +115,8 @@ static ssize_t take(struct connection *c, void *data, size_t len, int flags)
     return (ssize_t)len;
 }
 
-/* Returns true if there is output to send as soon as the socket is writable. `more` says that the
- * caller has unsent data too. */
+/* Returns true if there is output to send as soon as the socket is writable. The argument `more` is
+ * true if the caller has unsent data of its own. */
 static bool waits_for_room(const struct connection *c, bool more)
 {
     bool has_some = c->out_len > 0 || more;

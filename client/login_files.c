@@ -42,8 +42,8 @@ static bool have_changed(struct login_files *f)
     return have;
 }
 
-/* Reads the credential files into s. Fails if they no longer contain a SASL login, because a file
- * may be half written, and a session that has a login must never continue without one. */
+/* Reads the credential files into s. Fails if the files no longer contain a SASL login. A file may
+ * be half written, and a session that has a login must never continue without one. */
 static bool read_all(struct login_files *f, struct security *s, char **error)
 {
     if (f->paths[0] && auth_file_read(f->paths[0], &s->auths, error) != 0) {

@@ -20,8 +20,9 @@ struct login_files {
 /* Records the current status of the credential files. Call it right after the files were read into
  * s. */
 void login_files_begin(struct login_files *f, const char *auth_file, const struct security *s);
-/* Reloads the credentials in s if one of their files has changed, and returns true if it did.
- * Otherwise s is unchanged. If the reload failed, *error is a message that the caller frees. */
+/* Reloads the credentials in s if one of their files has changed. Only settings with a SASL login
+ * are reloaded. Returns true after a reload, and otherwise leaves s unchanged. If the reload
+ * failed, *error is a message that the caller frees. */
 bool login_files_reload(struct login_files *f, struct security *s, char **error);
 
 #endif

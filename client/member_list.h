@@ -10,8 +10,8 @@
 enum { MEMBER_LIST_MAX = 64 };
 
 struct member_list_rules {
-    /* If the mount uses TLS, this is the port to use for a member whose line names no TLS port.
-     * Otherwise it is NULL. */
+    /* The port to use for a member whose line in /zookeeper/config names no TLS port. It is NULL if
+     * the mount does not use TLS. */
     const char *port;
     /* True if the ensemble runs on this host. If it does not, loopback addresses are skipped,
      * because they would lead to the wrong server. */

@@ -138,7 +138,8 @@ static void log_in(struct sasl_handshake *g)
     char *error = library_error ? xstrdup(sasl_errstring(library_error, NULL, NULL)) : NULL;
     if (g->user) {
         size_t len = strcspn(g->user, ":");
-        /* The length includes the colon, which becomes the NUL that ends the user name. */
+        /* password_len includes the colon after the user name, which is replaced with a NUL
+         * below. */
         g->password_len = strlen(g->user) - len;
         options.user = g->user;
         options.password = g->user + len + (g->user[len] == ':');
@@ -238,8 +239,8 @@ static void on_frame(struct sasl_handshake *g, struct wire *w)
     }
 }
 
-/* Moves the given number of received bytes to the buffer that the connection's reader gets after
- * the handshake. */
+/* Moves the given number of received bytes to g->held, which the caller reads after the
+ * handshake. */
 static void pass(struct sasl_handshake *g, size_t bytes)
 {
     buf_append(&g->held, buf_head(&g->in), bytes);

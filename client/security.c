@@ -19,7 +19,7 @@ static char *system_ca(void)
     static char bundles[][64] = {
         "/etc/ssl/certs/ca-certificates.crt", /* Debian */
         "/etc/pki/tls/certs/ca-bundle.crt",   /* Red Hat */
-        /* Fedora, if it lacks the link at Red Hat's path. */
+        /* Fedora's path, for systems that have no link at /etc/pki/tls/certs/ca-bundle.crt. */
         "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
     };
     for (size_t i = 0; i < sizeof(bundles) / sizeof(bundles[0]); i++) {

@@ -16,7 +16,8 @@
 struct security {
     bool has_tls;
     bool any_name; /* skip host name verification */
-    /* Holds the password for each key store or trust store that has no password of its own. */
+    /* The path of a file with the password for any key store or trust store that has no password of
+     * its own. */
     char *password_file;
     struct tls_options files; /* if no trust store is set, the system's CAs are used */
     struct auth_list auths;   /* credentials; the scheme "sasl" is a SASL password login */
@@ -61,9 +62,9 @@ int security_begin(struct security *s, char **error);
  * failure, and then sets *error to a one-line message that the caller frees. */
 struct tls_context *security_load_tls(const struct security *s, char **error);
 /* Reloads the TLS files and replaces *current, which may be NULL, with the new context. Returns
- * NULL on success. If the files cannot be loaded, or if the new certificate is invalid while the
- * current certificate is valid, the function keeps *current and returns an error message that the
- * caller frees. */
+ * NULL on success. On failure, it keeps *current and returns an error message that the caller
+ * frees. The reload fails if the files cannot be loaded, or if it would replace a valid certificate
+ * with an invalid one. */
 char *security_reload_tls(const struct security *s, struct tls_context **current);
 
 bool security_has_login(const struct security *s);

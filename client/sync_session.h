@@ -43,8 +43,8 @@ struct sync_session {
     struct connection *connection; /* owned */
     struct buf in;
     struct buf out;
-    /* The size of the frame at the head of the input buffer. The last reply still points into that
-     * frame. */
+    /* The size of the frame at the head of the input buffer. The frame stays in the buffer because
+     * the reply that was returned last points into it. */
     size_t frame_bytes;
     int32_t last_xid;
     int64_t sent_ms;     /* monotonic time of the last send */

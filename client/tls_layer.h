@@ -36,8 +36,8 @@ enum { TLS_LAYER_BYTES_MIN = 1 << 16 };
 ssize_t tls_layer_recv(struct tls_layer *s, uint8_t *plain, size_t size, int flags,
                        bool *is_drained);
 bool tls_layer_is_ended(const struct tls_layer *s);
-/* Returns true if output is waiting for the socket to become writable (POLLOUT). more_waits says
- * that the caller has data that tls_layer_send did not accept. */
+/* Returns true if output is waiting for the socket to become writable (POLLOUT). The caller passes
+ * true for more_waits if it has data that tls_layer_send did not accept. */
 bool tls_layer_wants_room(const struct tls_layer *s, bool more_waits);
 /* Returns the error message, or "" if there is no error. */
 const char *tls_layer_error(const struct tls_layer *s);

@@ -44,15 +44,15 @@ struct zkc_state {
     int64_t id;      /* ID of the current session, or of the last connected one */
     int timeout_ms;  /* the negotiated session timeout */
     int64_t lost_ms; /* while disconnected, the monotonic time at which the connection was lost */
-    /* The current connection, or the last one if there is none, has delivered the watch events for
-     * all changes up to this zxid. */
+    /* All watch events for changes up to this zxid have been delivered. The value refers to the
+     * current connection or, while disconnected, to the last connection. */
     int64_t heard_zxid;
 };
 
 struct zkc_result {
     int rc; /* ZOK or an error code, which may be ZKC_OFFLINE (errno_map.h) */
-    /* True if the znode has no children and a child watch will report the first child, as if
-     * zkc_children had set that watch. */
+    /* True if the znode has no children and a child watch is set on it. The watch will report the
+     * first child, just like a watch that zkc_children sets. */
     bool has_no_children;
     /* True if the read set no watch on the server, because a recursive watch already covers the
      * path. */
@@ -63,8 +63,8 @@ struct zkc_result {
     const struct String_vector *names; /* the children from zkc_children */
     const struct ACL_vector *acl;      /* the ACL from zkc_get_acl */
     const char *name;                  /* the path that zkc_create created */
-    /* The results of zkc_multi, one for each step. The value of a create is the path that it
-     * created. */
+    /* The results of zkc_multi, one for each operation. For a create operation, the value field
+     * holds the path of the new znode. */
     const struct zoo_op_result *results;
 };
 
@@ -83,15 +83,16 @@ enum {
      * process waits for. */
     ZKC_PATIENT = 2,
     ZKC_MANY = 4, /* the read is one of many consecutive reads, which are sent together */
-    /* Sets a child watch on the server, even if a recursive watch covers the path. For an exists
-     * request the watch is set first, so a watch event may arrive before the reply, and a missing
-     * znode causes a delete event. The exists request fails with ZBADARGUMENTS if the watch could
-     * not be set. */
+    /* Sets a child watch on the server, even if a recursive watch covers the path. With an exists
+     * request, the watch is set before the request is sent. A watch event may therefore arrive
+     * before the reply, and a missing znode causes a delete event. The exists request fails with
+     * ZBADARGUMENTS if the watch could not be set. */
     ZKC_CHILD_WATCH = 8,
     /* The next two flags are for the mount's disk cache, and the ZooKeeper client (zkc) ignores
      * them. */
-    ZKC_CACHED = 16,         /* the disk cache may reply while no server is reachable */
-    ZKC_CACHED_ABSENCE = 32, /* the disk cache may also reply with ZNONODE */
+    ZKC_CACHED = 16, /* While no server is reachable, the disk cache may serve this read. */
+    /* The disk cache may also report that the znode does not exist (ZNONODE). */
+    ZKC_CACHED_ABSENCE = 32,
     ZKC_NO_CHROOT = 64, /* do not prepend the chroot to the path; only for a get without a watch */
 };
 
@@ -121,8 +122,8 @@ struct zkc_step {
     int version;                  /* the expected version, or -1 for any */
     int mode;                     /* the flags of a create, such as 0 or ZOO_EPHEMERAL */
     const struct ACL_vector *acl; /* the ACL of a create, or NULL for the default ACL */
-    /* True if this step confirms that a lock is still held, so the lock's holder needs the reply by
-     * a deadline. It must be the only step of its multi. */
+    /* True if this operation confirms that a lock is still held. The lock's holder needs the reply
+     * by a deadline. Such an operation must be the only one in its multi request. */
     bool is_lease;
 };
 

@@ -28,7 +28,7 @@ struct SetWatches;
 enum { WATCH_RESTORE_XID = -8 };
 
 struct watch_restore_limits {
-    /* The maximum size of a request, which a request with a single path may exceed. */
+    /* The maximum size of a setWatches request. Only a request with a single path may be larger. */
     size_t packet_bytes;
     size_t window; /* the maximum number of requests in flight */
 };
@@ -47,9 +47,9 @@ void watch_restore_init(struct watch_restore *r, const struct watch_restore_limi
 /* Frees the remaining requests. Call it when the connection ends. */
 void watch_restore_reset(struct watch_restore *r);
 
-/* Starts a restore by splitting the watches into requests. The caller sends the first request
- * itself: this function trims *watches to the paths of that request, and counts it as sent. No
- * other restore may be in progress. */
+/* Starts to restore the watches, by splitting them into setWatches requests. The caller sends the
+ * first request itself. This function therefore trims *watches to the paths of the first request,
+ * and counts that request as sent. No other restore may be in progress. */
 void watch_restore_begin(struct watch_restore *r, struct SetWatches *watches);
 /* Returns the next request to send, including its length prefix. Returns NULL if no request is
  * left, or if too many are in flight. */

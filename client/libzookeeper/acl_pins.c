@@ -16,7 +16,8 @@
 #include "common/proto/pin_path.h"
 #include "common/xalloc.h"
 
-/* The pins' names begin with ".zklock." because mounts of every release hide such names. */
+/* The names of the znodes that this module creates begin with ".zklock.", because mounts of every
+ * release hide such names. */
 #define NAME_PREFIX PIN_ROOT "/.zklock.acl1-"
 
 enum { NAME_HASH_BYTES = 16, READ_ACLS_MAX = 256 };
@@ -28,21 +29,25 @@ static const uint16_t common_modes[] = { 0400, 0440, 0444, 0600, 0640, 0644,
                                          0660, 0664, 0700, 0750, 0755, 0775 };
 
 enum pin_reason {
-    PIN_FOR_USE, /* a write needs the pin; if it is new, the common file modes may be pinned too */
-    /* acl_pins_probe sends the pin; if it is new, the common file modes may be pinned too. */
+    /* A write is about to use the ACL. If the ACL is new, its variants with the common file modes
+     * may get znodes too. */
+    PIN_FOR_USE,
+    /* acl_pins_probe is testing the ACL. If the ACL is new, its variants with the common file modes
+     * may get znodes too. */
     PIN_FOR_PROBE,
     PIN_FOR_LATER,
 };
 
-/* The state of one pin znode. It is also the argument of the create request's completion
- * callback. */
+/* The state of one pin znode, which exists only to keep its ACL in use on the server. The struct is
+ * also the argument of the create request's completion callback. */
 struct pin {
     struct hlink link; /* must be the first field; links the pin into acl_pins.known */
     struct acl_pins *pins;
-    /* The acl_pins.round in which the pin was sent, or 0 if it must be sent again. */
+    /* The value of acl_pins.round when the create request was sent, or 0 if the request must be
+     * sent again. */
     unsigned round;
-    /* An owned copy of the ACL. It is kept only until the reply, and only if the variants with the
-     * common file modes may be pinned afterwards. */
+    /* An owned copy of the ACL, from which on_created derives variants with the common file modes.
+     * The copy is freed when the reply arrives. It is empty if no variants are needed. */
     struct ACL_vector acl;
     char path[ACL_PIN_PATH_SIZE];
 };
@@ -54,8 +59,8 @@ struct waiting_acl {
 
 /* ---- names of the pin znodes ----------------------------------------------------------------- */
 
-/* Appends a digest id to the text that is hashed into a pin's name. Any client can list these
- * names, so only one byte of the text depends on the password. That byte distinguishes most
+/* Appends a digest id to the text that acl_pin_path hashes into a znode name. Any client can list
+ * these names, so only one byte of the text depends on the password. That byte distinguishes most
  * passwords of a user, but is too little to verify a guessed password. */
 static void put_digest_id(struct buf *text, const char *id)
 {
@@ -64,8 +69,8 @@ static void put_digest_id(struct buf *text, const char *id)
     buf_printf(text, "%.*s:%02x\n", (int)strcspn(id, ":"), id, hash[0]);
 }
 
-/* Appends the digest id that a server derives from "user:password". A login thus contributes the
- * same text to a pin's name as an explicit digest entry for that user does. */
+/* Appends the digest id that a server derives from "user:password" to the text that acl_pin_path
+ * hashes. A login thus adds the same text as an explicit digest entry for that user. */
 static void put_digest_login(struct buf *text, const char *credentials)
 {
     unsigned char hash[SHA_DIGEST_LENGTH];
@@ -152,8 +157,9 @@ static void free_waiting(struct list *link)
     free(w);
 }
 
-/* Queues an ACL, built from grants and m, to be pinned later. Returns false if memory runs out. The
- * ACL is then pinned only when a write uses it. */
+/* Builds an ACL from grants and m, and queues it, so that a znode that keeps the ACL in use is
+ * created later. Returns false if memory runs out. The znode is then created only when a write uses
+ * the ACL. */
 static bool add_waiting(struct list *to, const struct ACL_vector *grants, const struct metadata *m)
 {
     struct waiting_acl *w = xcalloc(1, sizeof(*w));
@@ -195,9 +201,9 @@ void acl_pins_reset(struct acl_pins *p)
 
 /* ---- replies --------------------------------------------------------------------------------- */
 
-/* Queues pins for the variants of the ACL that have the same owner and a common file mode, or that
- * describe a symbolic link. Pinning them early means that they are already in the server's
- * snapshots when a file first uses one of them. */
+/* Queues variants of the ACL with the same owner: one for each common file mode, and one for a
+ * symbolic link. Each variant will get a znode that keeps it in use. Doing this early means that a
+ * variant is already in the server's snapshots when a file first uses it. */
 static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector *acl)
 {
     const struct metadata used = acl_metadata(acl);
@@ -211,8 +217,9 @@ static void add_common_modes_locked(struct acl_pins *p, const struct ACL_vector 
     add_waiting(&p->due, acl, &m);
 }
 
-/* Returns true if rc means that the client may not create pins. ZNONODE means this only if the
- * creation of PIN_ROOT was denied. Otherwise another client has deleted PIN_ROOT. */
+/* Returns true if rc means that the client is not permitted to create znodes below PIN_ROOT.
+ * ZNONODE counts only if the server denied the creation of PIN_ROOT itself. Otherwise ZNONODE means
+ * that another client has deleted PIN_ROOT. */
 static bool is_refusal_locked(const struct acl_pins *p, int rc)
 {
     return rc == ZNOAUTH || (rc == ZNONODE && p->is_root_refused);
@@ -285,8 +292,9 @@ static void send_once(struct acl_pins *p, zhandle_t *zh, const char *path,
     }
 }
 
-/* Creates PIN_ROOT and the pin znode for the ACL, unless they were sent before. PIN_ROOT gets the
- * open ACL, which has a fixed number on the server and so cannot damage a snapshot. */
+/* Creates PIN_ROOT and, below it, the znode that keeps the ACL in use. Requests that were sent
+ * before are skipped, except for PIN_FOR_PROBE. PIN_ROOT gets the open ACL, which has a fixed
+ * number on the server and so cannot damage a snapshot. */
 static void send_pin(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl,
                      enum pin_reason reason)
 {

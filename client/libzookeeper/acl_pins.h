@@ -35,19 +35,21 @@ struct acl_pins {
     /* Borrowed. It supplies the identities that the ACL scheme "auth" stands for. */
     const struct security *security;
     void (*warn)(const char *text); /* called on the thread that runs the completion callbacks */
-    /* After pinning a new ACL, also pin its variants with the same owner and the common file
-     * modes. */
+    /* If true, the first use of an ACL also creates pin znodes, which keep an ACL in use on the
+     * server, for the same owner with each common file mode. */
     bool pins_common_modes;
     atomic_bool is_metadata_refused; /* the servers rejected the ACL of the last acl_pins_probe */
 
     pthread_mutex_t lock; /* protects the fields below; no other lock is taken while it is held */
     struct htable known;  /* every struct pin, kept until acl_pins_fini */
-    struct list due;      /* the ACLs (struct waiting_acl) that acl_pins_send_due will pin */
-    /* The ACLs (struct waiting_acl) that acl_pins_before_removal will pin, oldest first. */
+    /* The ACLs (struct waiting_acl) for which acl_pins_send_due will create znodes. */
+    struct list due;
+    /* The ACLs (struct waiting_acl) for which acl_pins_before_removal will create znodes, oldest
+     * first. */
     struct list read;
     size_t read_count;
-    /* A generation number. A pin znode whose create request was sent in an earlier generation is
-     * created again. */
+    /* A generation number. Incrementing it makes the module forget which create requests it has
+     * sent, so that each request is sent again when it is next needed. */
     unsigned round;
     bool is_root_refused;
     bool has_warned;
@@ -57,8 +59,8 @@ void acl_pins_init(struct acl_pins *p, const struct security *security,
                    void (*warn)(const char *text));
 /* Frees all state. Call it only after the last completion callback has run. */
 void acl_pins_fini(struct acl_pins *p);
-/* Forgets which pin znodes exist. Call it for a new session, because the ensemble may have been
- * restored from a backup. */
+/* Forgets which pin znodes (the znodes that keep ACLs in use) exist on the server. Call it for a
+ * new session, because the ensemble may have been restored from a backup. */
 void acl_pins_reset(struct acl_pins *p);
 
 /* Creates the pin znode that keeps the ACL in use, if the ACL contains metadata. Call it just
@@ -67,18 +69,21 @@ void acl_pins_before_use(struct acl_pins *p, zhandle_t *zh, const struct ACL_vec
 /* Calls acl_pins_before_use for each create operation of a multi request. */
 void acl_pins_before_multi(struct acl_pins *p, zhandle_t *zh, const zoo_op_t *ops, int count);
 
-/* Remembers an ACL that was read from a znode, so that acl_pins_before_removal can pin it. The ACL
- * may have no pin znode yet if an earlier release or another tool set it. */
+/* Remembers an ACL that was read from a znode, so that acl_pins_before_removal can create a pin
+ * znode, which keeps the ACL in use on the server. The pin znode may still be missing if an earlier
+ * release or another tool set the ACL. */
 void acl_pins_note_read(struct acl_pins *p, const struct ACL_vector *acl);
-/* Pins the ACLs that acl_pins_note_read has remembered. Call it before a write that may remove the
- * last znode with one of these ACLs. It is always safe to pin an ACL that is still in use. */
+/* Creates a pin znode, which keeps an ACL in use on the server, for each ACL that
+ * acl_pins_note_read has remembered. Call it before a write that may remove the last znode with one
+ * of these ACLs. It is always safe to do this for an ACL that is still in use. */
 void acl_pins_before_removal(struct acl_pins *p, zhandle_t *zh);
 
-/* Tests whether the servers accept the ACL, by creating its pin znode even if that was done before.
- * The reply sets is_metadata_refused. */
+/* Tests whether the servers accept the ACL, by requesting the creation of a znode with that ACL at
+ * acl_pin_path. The request is sent even if it was sent before. The reply sets
+ * is_metadata_refused. */
 void acl_pins_probe(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl);
-/* Creates the pin znodes that were queued while earlier replies were handled. Returns true if any
- * were queued. */
+/* Creates a pin znode, which keeps an ACL in use on the server, for each ACL that the reply
+ * callbacks have queued in p->due. Returns true if any ACL was queued. */
 bool acl_pins_send_due(struct acl_pins *p, zhandle_t *zh);
 
 /* Formats the path of the znode that pins the ACL, that is, keeps it in use on the server. */

@@ -229,8 +229,8 @@ ssize_t transport_recv(int fd, void *data, size_t len, int flags)
     return got;
 }
 
-/* Returns the first connection among the polled descriptors and points *its at its entry, or
- * returns NULL if there is none. */
+/* Returns the first server connection among the polled descriptors, and sets `*its` to the matching
+ * element of fds. Returns NULL if no descriptor is a server connection. */
 static struct connection *find_among(struct pollfd *fds, nfds_t count, struct pollfd **its)
 {
     struct connection *c = NULL;
@@ -241,8 +241,9 @@ static struct connection *find_among(struct pollfd *fds, nfds_t count, struct po
     return c;
 }
 
-/* libzookeeper polls for POLLOUT only when its own queue has data. It does not know about the
- * connection's buffers, so this function accounts for them. */
+/* libzookeeper polls for POLLOUT only when its own queue has data, and does not know about the
+ * connection's buffers. This function therefore also waits until buffered output can be sent, and
+ * reports buffered input as POLLIN. */
 int transport_poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
     struct pollfd *its = NULL;

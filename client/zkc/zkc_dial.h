@@ -50,7 +50,8 @@ struct zkc_dial {
     struct zkc_members members;
     struct zkc_discovery *discovery; /* owned */
     struct zkc_silence silence;
-    /* The address at which a probe last found a quorum while the current server was silent. */
+    /* The address of a server that could replace the current, unresponsive server, because a probe
+     * has found a working quorum there. */
     char alternative[ADDRESS_BYTES];
     bool is_trying;  /* a connection attempt is in progress */
     bool is_retired; /* the handle is about to be closed, and must not connect */
@@ -59,12 +60,12 @@ struct zkc_dial {
     int64_t looked_up_ms; /* when name resolution last started, or 0 if it never has */
     /* The time at which connection attempts began to fail, or 0 if they are not failing. */
     int64_t troubled_ms;
-    /* The time at which connection failures were last logged, or 0 if none has been logged since
-     * the last connection. */
+    /* The time at which a connection failure was last logged, or 0 if no failure has been logged
+     * since the last successful connection. */
     int64_t logged_ms;
     atomic_bool is_unfit; /* any thread may set this to make the I/O thread reconnect */
-    /* Until this time on the boot clock, the session cannot have expired unnoticed (see
-     * zkc_state.is_uncertain). Any thread may read the field. */
+    /* The session is known not to expire before this time on the boot clock. Afterwards
+     * zkc_state.is_uncertain applies. Any thread may read the field. */
     _Atomic int64_t certain_until_ms;
 };
 
@@ -90,8 +91,8 @@ struct zkc_wait zkc_dial_next_wait(struct zkc *z, zhandle_t *zh);
 /* Lets libzookeeper process at most one reply. Returns false if there was nothing to process, or if
  * the connection failed. */
 bool zkc_dial_process(struct zkc *z, zhandle_t *zh, int events);
-/* Closes the connection if it has timed out. Call it after processing the input from a poll.
- * is_silent says that the poll reported no events. */
+/* Closes the connection if it has timed out. Call this after processing the input from a poll.
+ * is_silent is true if the poll reported no events. */
 void zkc_dial_end_wait(struct zkc *z, zhandle_t *zh, bool is_silent);
 
 /* Returns true if the handle is connected to a server. */

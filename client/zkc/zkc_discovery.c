@@ -33,8 +33,8 @@ struct host_lookup {
     char *no_ticket;   /* owned; the error of the last Kerberos ticket request, or NULL */
 };
 
-/* A configured or learned server. It lives as long as the discovery, because threads and addresses
- * refer to its name. */
+/* A server that the user configured, or that was learned from the member list. The struct is freed
+ * only with struct zkc_discovery, because threads and addresses refer to the server's name. */
 struct server {
     struct list link;
     struct host *host; /* owned; an array of one host */
@@ -43,8 +43,8 @@ struct server {
     struct host_lookup found; /* protected by the discovery's lock */
 };
 
-/* An address that has been probed because the mount's server was silent, together with its limit on
- * probes. */
+/* An address that the mount has probed while its current server was not responding. The struct
+ * holds the state that limits further probes of this address. */
 struct probed {
     struct list link;
     char address[ADDRESS_BYTES];
@@ -67,7 +67,8 @@ struct zkc_discovery {
     int64_t zxid;                       /* protected by lock; the result of the zxid probe, or 0 */
     char *chroot;                       /* owned */
     enum zkc_verification verification; /* protected by lock */
-    /* Counts the ended verifications, so that a job can detect that it was abandoned. Protected by
+    /* Counts the calls that end a server verification. A background thread compares the count with
+     * its value at the thread's start, to detect that its verification was abandoned. Protected by
      * lock. */
     uint64_t verifications_ended;
     int verification_error;     /* protected by lock */
@@ -183,8 +184,8 @@ void zkc_discovery_free(struct zkc_discovery *s)
     leave_locked(s);
 }
 
-/* Finishes a job: notifies the owner, drops the thread's reference and releases the lock, which the
- * caller holds. */
+/* Finishes a background thread's work: calls on_result, drops the thread's reference to s, and
+ * releases s->lock. The caller must hold that lock. */
 static void report(struct zkc_discovery *s)
 {
     if (s->on_result) {
@@ -391,9 +392,9 @@ static void take_probe(void *arg, struct job *out)
 
 enum { VERIFY_CONNECT_S = 30, SEEK_CONNECT_S = 2 };
 
-/* Connects to the server that the job verifies. Returns a socket or -errno. An abandoned
- * verification fails with -ECANCELED, because it could otherwise take the session away from the
- * mount's next connection. */
+/* Connects to the server that is being verified. Returns a socket or -errno. If the verification
+ * has been abandoned, it returns -ECANCELED. Continuing could resume the session here, and so take
+ * the session away from the mount's next connection. */
 static int dial_to_verify(const struct job *e)
 {
     struct zkc_discovery *s = e->discovery;
@@ -478,9 +479,9 @@ void zkc_discovery_end_verification(struct zkc_discovery *s)
     pthread_mutex_unlock(&s->lock);
 }
 
-/* Returns true if the server has a quorum and, if it was learned from the member list, belongs to
- * the mount's ensemble. Without the second check, the mount would keep leaving its read-only server
- * for a server of another ensemble. */
+/* Returns true if the server has a quorum. A server that was learned from the member list must also
+ * belong to the mount's ensemble. Without this second check, the mount would keep leaving its
+ * read-only server for a server of another ensemble. */
 static bool is_worth_moving_to(const struct job *e, const struct address *address)
 {
     if (!zkc_probe_is_writable(address, &e->plan)) {
@@ -567,8 +568,8 @@ static bool take_ruok(struct job *e, bool is_answered)
     return goes_on;
 }
 
-/* The pause between two ruok probes of a series. A healthy ensemble replies to the quorum probe,
- * which ends the series, before many have been sent. */
+/* The pause between two consecutive ruok probes of one address. The ruok probes stop when the
+ * quorum probe gets its reply, so only a few are sent to a healthy ensemble. */
 enum { RUOK_PAUSE_US = 10000 };
 
 static void *ask_life(void *arg)

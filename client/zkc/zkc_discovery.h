@@ -21,12 +21,13 @@ struct tls_context;
 struct zkc_discovery;
 struct zkc_evidence;
 
-/* Creates the discovery, which borrows options until zkc_discovery_free. A job calls
- * on_result(owner) when it has a result. The callback runs with the discovery's lock held, so it
- * must not call the functions of this module. */
+/* Creates the object that runs DNS lookups and probes in background threads. It borrows options
+ * until zkc_discovery_free. A thread calls on_result(owner) when it has a result. The callback runs
+ * with the object's lock held, so it must not call the functions of this module. */
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
                                         void (*on_result)(void *owner), void *owner);
-/* Releases the discovery. The on_result callback is never called after this function returns. */
+/* Drops the caller's reference to s. The on_result callback is never called after this function
+ * returns. */
 void zkc_discovery_free(struct zkc_discovery *s);
 
 /* Replaces the list of ensemble members that are used in addition to the configured servers. list
@@ -38,8 +39,8 @@ void zkc_discovery_set_members(struct zkc_discovery *s, const char *list);
 void zkc_discovery_look_up(struct zkc_discovery *s);
 /* Returns true if the lookup of a name that the user configured is still running. */
 bool zkc_discovery_is_looking_up(struct zkc_discovery *s);
-/* Passes the latest addresses of all servers to the rotation. A name that no longer resolves keeps
- * its old addresses. */
+/* Stores the latest addresses of all servers in `rotation`, the list from which connection attempts
+ * choose. A name that no longer resolves keeps its old addresses. */
 void zkc_discovery_fill_rotation(struct zkc_discovery *s, struct zkc_rotation *rotation);
 /* Appends the lookup error of each server name to out, for example "zk1:2181: Name or service not
  * known". */
@@ -54,8 +55,8 @@ enum zkc_verification {
 
 /* Starts to check that a server learned from the member list belongs to the mount's ensemble. The
  * server must either have one of the znodes in evidence->anchors, or be able to resume the session.
- * The mount must have no connection during the check. tls is the context in use or NULL, and is the
- * fallback if the TLS files cannot be reloaded. */
+ * The mount must have no connection during the check. tls is the current TLS context or NULL. It is
+ * used if the TLS files cannot be reloaded. */
 void zkc_discovery_verify(struct zkc_discovery *s, const struct address *address,
                           const struct zkc_evidence *evidence, const struct security *security,
                           struct tls_context *tls);
@@ -67,8 +68,8 @@ void zkc_discovery_end_verification(struct zkc_discovery *s);
 
 /* Starts to search all known addresses for a server that has a quorum, unless a search is already
  * running. A server learned from the member list must also have one of the znodes in
- * evidence->anchors. security holds the current credentials. tls is the context in use or NULL, and
- * is the fallback if the TLS files cannot be reloaded. */
+ * evidence->anchors. security holds the current credentials. tls is the current TLS context or
+ * NULL. It is used if the TLS files cannot be reloaded. */
 void zkc_discovery_seek_writable(struct zkc_discovery *s, const struct zkc_evidence *evidence,
                                  const struct security *security, struct tls_context *tls);
 /* Returns true if the search has found a server with a quorum since the last call, and copies its

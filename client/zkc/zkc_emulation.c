@@ -3,8 +3,9 @@
 
 #include "client/zkc/zkc_call.h"
 
-/* Completes an emulated create with a Stat that is built here. found is the Stat that the exists
- * request after the create returned, or NULL. */
+/* Completes a create that was sent as ZooKeeper 3.4's create request. That request's reply has no
+ * Stat, so this function builds one. `found` is the Stat from the exists request that followed the
+ * create, or NULL. */
 static void answer_create(struct zkc_call *call, const char *path, const struct Stat *found)
 {
     struct zkc_result result = { .rc = call->emulation.rc };

@@ -8,9 +8,10 @@
 
 enum { CHECK_MS = 3600 * 1000 };
 
-/* Returns the validity of the certificate that the next connection would use: the certificate in
- * the files if it may replace the current certificate, and otherwise the current certificate.
- * Errors are ignored here, because the next connection logs them. */
+/* Returns the validity period of the certificate that the next connection would use. This is
+ * normally the certificate in the TLS files. If that certificate cannot be loaded or may not
+ * replace the current one, the function returns *current. Errors are ignored here, because the next
+ * connection logs them. */
 static struct tls_validity next_validity(const struct security *s,
                                          const struct tls_validity *current, int64_t now_s)
 {

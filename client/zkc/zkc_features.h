@@ -27,7 +27,8 @@ enum zkc_feature {
     ZKC_FEATURE_BASE,      /* the requests that every server supports */
     ZKC_FEATURE_3_5,       /* create2, createContainer, createTTL, removeWatches */
     ZKC_FEATURE_ADD_WATCH, /* needs ZooKeeper 3.6, and is unavailable with WatchManagerOptimized */
-    /* Needs ZooKeeper 3.7; tested during the login, before any other request. */
+    /* The whoAmI request, which needs ZooKeeper 3.7. Support for it is tested during the login,
+     * before any other request is sent. */
     ZKC_FEATURE_WHO_AM_I,
     ZKC_FEATURE_COUNT,
 };
@@ -36,9 +37,10 @@ enum zkc_support { ZKC_UNKNOWN, ZKC_SUSPECT, ZKC_ON_TRIAL, ZKC_PRESENT, ZKC_ABSE
 
 struct zkc_features {
     enum zkc_support support[ZKC_FEATURE_COUNT];
-    /* True once any server has turned out to run ZooKeeper 3.4, because the ensemble may still have
-     * such a member. A 3.4 member copies /zookeeper/config from a newer leader, and it drops out of
-     * the quorum when it receives the transaction of a create2 or a container. */
+    /* True once any server has turned out to run ZooKeeper 3.4. The flag stays set, because the
+     * ensemble may still have such a member. A 3.4 member can look newer, since it copies
+     * /zookeeper/config from a newer leader. It drops out of the quorum when it receives the
+     * transaction of a create2 or a container. */
     bool has_met_3_4;
 };
 
@@ -49,21 +51,21 @@ enum zkc_continuity {
     ZKC_REDIALED,     /* the same address, directly after the server rejected a request */
 };
 
-/* Forgets those test results that may not apply to the server of the new connection. A lack of
- * whoAmI is never forgotten. */
+/* Forgets what is known about the previous server's features, as far as it may not apply to the
+ * server of the new connection. The fact that a server lacks whoAmI is never forgotten. */
 void zkc_features_on_connected(struct zkc_features *f, enum zkc_continuity continuity);
 /* Records whether the server has /zookeeper/config, which indicates ZooKeeper 3.5 or later. */
 void zkc_features_on_config(struct zkc_features *f, bool exists);
-/* Records that a request that uses the feature has been sent. Returns true if this request is the
- * trial, whose reply shows whether the server supports the feature. */
+/* Records that a request that uses the feature has been sent. Returns true if support for the
+ * feature is not known yet, so that the reply to this request will decide it. */
 bool zkc_features_on_sent(struct zkc_features *f, enum zkc_feature feature);
 /* Marks the feature as supported if a request was testing it. */
 void zkc_features_on_accepted(struct zkc_features *f, enum zkc_feature feature);
 void zkc_features_on_rejected(struct zkc_features *f, enum zkc_feature feature);
 
 bool zkc_features_lack(const struct zkc_features *f, enum zkc_feature feature);
-/* Returns true if a request that uses the feature may be sent now. has_writes says that writes are
- * in flight. */
+/* Returns true if a request that uses the feature may be sent now. has_writes is true if write
+ * requests are in flight. */
 bool zkc_features_allow(const struct zkc_features *f, enum zkc_feature feature, bool is_write,
                         bool has_writes);
 /* Returns true if the caller should now send a request whose only purpose is to test for

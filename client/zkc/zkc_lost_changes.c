@@ -73,9 +73,9 @@ void zkc_lost_changes_on_refusal(struct zkc *z, int64_t now_ms)
 
 /* ---- a server that denies the mount access --------------------------------------------------- */
 
-/* Remembers a path that the server did not permit the mount to read. One server may see this host
- * under an address that an ip ACL does not allow. Such a server discards the watches on the znodes
- * that it denies, and sends no event. */
+/* Remembers a path that the server did not permit the mount to read. This can happen on just one
+ * server, if it sees this host under an address that an ip ACL does not allow. Such a server
+ * silently discards the mount's watches on the unreadable znodes. */
 static void note_denied(struct zkc *z, const char *path)
 {
     pthread_mutex_lock(&z->lock);

@@ -43,9 +43,9 @@ struct zkc_refusal {
 /* Records the Stat from a reply, so that a later check can detect that the ensemble has lost the
  * change. */
 void zkc_lost_changes_note_locked(struct zkc *z, const char *path, const struct Stat *stat);
-/* Checks after a reconnect that the changes which the mount has seen still exist. This takes one
- * read, plus one more for each recorded znode that has changed again since. The replies arrive on
- * the I/O thread. */
+/* Checks after a reconnect that the ensemble still has the changes that the mount has seen. The
+ * check reads the most recently changed znode. If that znode has changed again, the check reads the
+ * next older one, and so on. The replies arrive on the I/O thread. */
 void zkc_lost_changes_check(struct zkc *z);
 /*
  * Finds out why the servers refuse the session. A server refuses a client whose zxid is ahead of

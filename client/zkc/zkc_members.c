@@ -65,8 +65,8 @@ static void on_config(int rc, const char *text, int len, const struct Stat *stat
     if (strcmp(list, m->list ? m->list : "") != 0) {
         log_info("zkc", "members of the ensemble: %s", list[0] ? list : "unknown");
         zkc_discovery_set_members(z->dial.discovery, list);
-        /* Resolve the names now, because a later probe for a replacement of a silent server cannot
-         * wait for DNS. */
+        /* Resolve the names now. If the current server stops responding later, the search for
+         * another server cannot wait for DNS. */
         zkc_discovery_look_up(z->dial.discovery);
         m->is_unreported = true;
     }

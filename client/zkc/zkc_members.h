@@ -27,13 +27,14 @@ struct zkc_members {
 
 /* Schedules a read of /zookeeper/config. Call it when a connection has been established. */
 void zkc_members_on_connected(struct zkc *z);
-/* Call this when all watches on a path have been removed. If the path may be /zookeeper/config, the
- * next refresh sets the watch on that znode again. */
+/* Call this when all watches on a path have been removed. If the path could refer to
+ * /zookeeper/config, the next zkc_members_refresh sets the watch on that znode again. */
 void zkc_members_on_unwatched(struct zkc *z, const char *path);
 /* Queues a read of /zookeeper/config if one is due. The handle must be connected. */
 void zkc_members_refresh(struct zkc *z, zhandle_t *zh);
-/* Calls the on_learned callback if the members or the number of znodes that identify the ensemble
- * (zkc_anchors.h) have changed. Do not call it from inside a libzookeeper call. */
+/* Calls the on_learned callback if the member list has changed. It also does so if the number of
+ * znodes that identify the ensemble (zkc_anchors.h) has changed. Do not call it from inside a
+ * libzookeeper call. */
 void zkc_members_report(struct zkc *z);
 void zkc_members_fini(struct zkc_members *m);
 

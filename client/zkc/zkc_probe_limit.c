@@ -3,8 +3,9 @@
 
 #include "common/assert.h"
 
-/* The deadline for confirming a lock leaves time for four probes. Behind a load balancer with three
- * servers, a series of 12 ruok probes reaches a particular server with a probability of 99%. */
+/* PROBES_MAX is 4 because only four quorum probes fit within the deadline for confirming a lock.
+ * SERIES_LENGTH is the number of consecutive ruok probes. Behind a load balancer with three
+ * servers, 12 of them reach a particular server with a probability of 99%. */
 enum { PROBES_MAX = 4, SERIES_LENGTH = 12, RUOK_LATE_MS = 100 };
 
 static bool is_ruok_late(const struct zkc_probe_limit *l, int64_t now_ms)

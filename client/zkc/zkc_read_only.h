@@ -41,7 +41,7 @@ static inline bool zkc_read_only_is_on(zhandle_t *zh)
 /* Sends a request periodically to keep the session alive. */
 void zkc_read_only_keep_alive(struct zkc *z, zhandle_t *zh);
 /* Returns true if the read-only server has sent nothing for two thirds of the session timeout. Call
- * it after each poll. is_silent says that the poll reported no events. */
+ * it after each poll. is_silent is true if the poll reported no events. */
 bool zkc_read_only_has_timed_out(struct zkc *z, zhandle_t *zh, bool is_silent);
 /* Periodically starts a background search for a server with a quorum, and never blocks. Returns
  * true if a search has found such a server, and copies its address. */

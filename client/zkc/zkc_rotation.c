@@ -189,9 +189,9 @@ void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms)
     }
 }
 
-/* Starts the backoff of an address after a refused login or a failed verification. The attempt does
- * not count towards the current round, so that it does not lengthen the pauses for the other
- * addresses. */
+/* Starts the backoff of an address after a refused login or a failed verification. The address is
+ * not marked as tried, so that this failure does not lengthen the pauses between attempts at the
+ * other addresses. */
 static void begin_rest(struct zkc_target *target, int64_t now_ms)
 {
     int rest_ms = REST_MS << (target->refused < DOUBLINGS_MAX ? target->refused : DOUBLINGS_MAX);

@@ -61,15 +61,16 @@ void zkc_rotation_fini(struct zkc_rotation *l);
  * history. A new address counts as never having failed, which moves it ahead in the order of
  * attempts. */
 void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, size_t count);
-/* Gives the address priority for the next attempt, if it is still in the rotation. */
+/* Gives the address priority for the next connection attempt. Does nothing if the address is no
+ * longer in the list. */
 void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
 /* Makes the next attempt use the same address as the last attempt, without a pause. */
 void zkc_rotation_repeat(struct zkc_rotation *l);
-/* Ends the backoff of every address that refused the login. Call it when the credentials have
- * changed. */
+/* Ends the backoff of all addresses, so that servers that refused the login are retried at once.
+ * Call it when the credentials have changed. */
 void zkc_rotation_reset_backoff(struct zkc_rotation *l);
-/* Returns the address to try now. Returns NULL if no address may be tried for another *wait_ms,
- * which is -1 if the rotation has no addresses. */
+/* Returns the address to try now. If no address may be tried yet, returns NULL and sets *wait_ms to
+ * the time to wait, or to -1 if the list of addresses is empty. */
 const char *zkc_rotation_next(struct zkc_rotation *l, int64_t now_ms, int *wait_ms);
 /* Returns the time left for the current connection attempt. Once the TCP connection is established
  * (is_host_there), the limit is extended for the session handshake. */
@@ -80,17 +81,17 @@ void zkc_rotation_note_verified(struct zkc_rotation *l, int64_t now_ms);
 void zkc_rotation_note_connected(struct zkc_rotation *l, int64_t now_ms);
 /* Records that the connection attempt has failed, or that the connection has ended. */
 void zkc_rotation_note_failed(struct zkc_rotation *l, int64_t now_ms, int error);
-/* Returns an address other than the current address, or NULL. is_learned selects between learned
- * and configured addresses, and successive values of turn cycle through the candidates. If a
- * configured address is wanted and the current address is the only candidate, the function returns
- * it, because it may be a load balancer. */
+/* Returns an address that could replace the current address, or NULL. is_learned selects between
+ * addresses learned from the member list and configured addresses. Successive values of `turn`
+ * cycle through the candidates. If there is no other configured address, the function may return
+ * the current configured address, because that address could be a load balancer. */
 const struct address *zkc_rotation_find_alternative(const struct zkc_rotation *l, bool is_learned,
                                                     unsigned turn);
 /* Returns an address whose server refused the session at the last attempt, or NULL if there is
  * none. */
 const struct address *zkc_rotation_find_refusing(const struct zkc_rotation *l);
-/* Returns true if a server has refused the login, and every configured address last failed for that
- * reason. */
+/* Returns true if at least one server has refused the login, and the last attempt at every
+ * configured address failed with a refused login. */
 bool zkc_rotation_is_login_refused(const struct zkc_rotation *l);
 /* Appends the last error of each address to out, for example "zk1:2181 (10.0.0.1:2181): Connection
  * refused". */

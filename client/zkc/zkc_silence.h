@@ -31,48 +31,57 @@
 struct zkc_silence_timing {
     /* How long the server must be silent before the first probe, and between probes. */
     int probe_ms;
-    bool backs_off; /* each probe doubles the length of silence that triggers the next probe */
-    int grace_ms;   /* the time from a successful probe until the mount leaves the server */
+    /* If true, the interval between probes grows, so that each probe starts when the server has
+     * been silent for twice as long as at the previous probe. */
+    bool backs_off;
+    int grace_ms; /* the time from a successful probe until the mount leaves the server */
 };
 
-/* Says at which address a probe has found a working quorum, if at any. */
+/* Says whether a probe has found a working quorum, and whether it did so at the current server's
+ * address or at another address. */
 enum zkc_silence_proof { ZKC_SILENCE_NOWHERE, ZKC_SILENCE_ELSEWHERE, ZKC_SILENCE_AT_OWN_ADDRESS };
 
 struct zkc_silence_input {
-    /* The time since which the server has owed a reply and sent nothing, or 0 if it owes no
-     * reply. */
+    /* The time since which the mount has been waiting for a reply without receiving any data, or 0
+     * if it is not waiting for a reply. */
     int64_t since_ms;
     /* Bytes in the socket's send queue that the server's host has not acknowledged. */
     int unsent_bytes;
-    enum zkc_silence_proof proof; /* where a probe has succeeded since the last step */
-    bool is_alive; /* the mount's current server address has replied to ruok since the last step */
+    /* Where a probe has found a working quorum since the last call of zkc_silence_step. */
+    enum zkc_silence_proof proof;
+    /* True if the current server's address has replied to ruok since the last call of
+     * zkc_silence_step. */
+    bool is_alive;
     struct zkc_silence_timing timing;
 };
 
 struct zkc_silence {
-    int64_t since_ms; /* the start of the silence that the fields below describe */
-    int64_t due_ms;   /* the time of the next probe, or the end of the grace period */
+    /* When the server fell silent. The fields below apply to this period of silence. */
+    int64_t since_ms;
+    /* The time of the next probe or, after a successful probe, the time at which the mount leaves
+     * the server. */
+    int64_t due_ms;
     int unsent_bytes;
     unsigned probes; /* the number of probes started during this silence */
-    /* Where a probe has succeeded; any value but ZKC_SILENCE_NOWHERE means that the grace period is
-     * running. */
+    /* Where a probe has found a working quorum. Unless the value is ZKC_SILENCE_NOWHERE, the mount
+     * will leave its server at due_ms. */
     enum zkc_silence_proof proof;
     bool is_alive; /* the server's address has replied to ruok since the last probe */
 };
 
 enum zkc_silence_action { ZKC_SILENCE_WAIT, ZKC_SILENCE_PROBE, ZKC_SILENCE_LEAVE };
 
-/* Returns the action that is due now. Sets *wait_ms to the time until the next step, or to -1 if no
- * step is needed until the input changes. The caller must ignore the results of probes that were
+/* Returns the action that is due now. Sets *wait_ms to the time until the next call, or to -1 if no
+ * call is needed until the input changes. The caller must ignore the results of probes that were
  * started before s->probes was last reset to 0. */
 enum zkc_silence_action zkc_silence_step(struct zkc_silence *s, const struct zkc_silence_input *in,
                                          int64_t now_ms, int *wait_ms);
 
-/* Returns the timing for a request that confirms a lock. The lock's holder ends its job if the
- * confirmation takes more than 23% of the session timeout. */
+/* Returns the probe timing for a request that confirms that a lock is still held. The lock's holder
+ * ends its job if the confirmation takes more than 23% of the session timeout. */
 struct zkc_silence_timing zkc_silence_timing_of_lease(int session_timeout_ms);
-/* Returns the timing for a connection attempt. is_alone says that the mount is starting with a
- * single address, so a probe can help only if that address is a load balancer. */
+/* Returns the probe timing for a connection attempt. is_alone is true if the mount is starting and
+ * has only one server address. A probe can then help only if that address is a load balancer. */
 struct zkc_silence_timing zkc_silence_timing_of_attempt(bool is_alone);
 
 #endif

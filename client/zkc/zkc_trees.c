@@ -13,14 +13,16 @@
 #include "client/reply_headers.h"
 #include "client/libzookeeper/transport.h"
 
-/* The opcodes of the inserted requests, and the addWatch mode for a recursive watch. */
+/* The opcodes of the requests that this module encodes itself, and the addWatch mode for a
+ * recursive watch. */
 enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
 /* This is not a real opcode. It marks a batch of REMOVE_WATCHES requests for the children of a
  * znode that has a recursive watch. */
 enum { THIN_WATCHES = -REMOVE_WATCHES };
 
-/* No more paths are added to a setWatches request once it reaches SERIES_BYTES, so that it stays
- * within any jute.maxbuffer that the reads themselves fit in. */
+/* No more paths are added to a setWatches request once it reaches SERIES_BYTES. If the server's
+ * size limit (jute.maxbuffer) is large enough for the reads themselves, it is then large enough for
+ * this request too. */
 enum { SERIES_BYTES = 8192, SERIES_PAUSE_MS = 600000 };
 
 struct tree {
@@ -177,8 +179,8 @@ static void put_request(const struct zkc *z, struct buf *b, int type, const char
 
 static bool insert_locked(struct zkc *z, const void *requests, size_t len)
 {
-    /* Flush libzookeeper's queue first. On a new connection it starts with the library's own
-     * setWatches, which must not be sent after the inserted requests. */
+    /* Flush libzookeeper's queue first. On a new connection, that queue begins with the library's
+     * own setWatches request, which must be sent before this module's requests. */
     libzookeeper_flush(z->zh, 0);
     return transport_insert(z->io.socket, requests, len);
 }
@@ -191,7 +193,8 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
     }
     const struct tree *tree = find_locked(z, call->path, strlen(call->path));
     if (call->mode == THIN_WATCHES && !(tree && tree->is_confirmed)) {
-        return ZBADARGUMENTS; /* no recursive watch would replace the removed watches */
+        /* Keep the children's watches, because no confirmed recursive watch would replace them. */
+        return ZBADARGUMENTS;
     }
     if (call->mode == ADD_WATCH && !tree) {
         size_t bytes = strlen(call->path) + 1;
@@ -341,9 +344,10 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
     size_t name_at = dir_len - skip;
     dir_len = name_at > 1 ? name_at - 1 : 1;
     pthread_mutex_lock(&z->lock);
-    /* Ignore delete events until the server has confirmed the recursive watch. They may come from
-     * restored one-shot watches, which can send two events for one znode. Counting both would hide
-     * another change (listing_delta.h). */
+    /* Ignore delete events until the server has confirmed the recursive watch. Until then they may
+     * come from one-shot watches that were restored after a reconnect, which can report one
+     * deletion twice. Counting that deletion twice would hide another change to the directory
+     * (listing_delta.h). */
     const struct tree *t = find_locked(z, path, dir_len);
     bool is_below = (t && (t->is_confirmed || head->event_type != ZOO_DELETED_EVENT)) ||
                     is_child_locked(z, path, dir_len);

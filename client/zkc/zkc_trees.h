@@ -44,10 +44,10 @@ struct zkc_trees {
     struct htable table;
     /* The number of the connection that the table belongs to; protected by zkc's lock. */
     uint64_t connection;
-    /* Until this monotonic time, no setWatches request is sent for getACL calls. The field is
-     * protected by zkc's lock. */
+    /* Until this monotonic time, zkc_trees_watch_series_locked sends no setWatches requests. The
+     * field is protected by zkc's lock. */
     int64_t series_ms;
-    atomic_uint refusals;   /* counts the inserted watch requests that a server has refused */
+    atomic_uint refusals; /* Counts the watch requests of this module that a server has refused. */
     atomic_uint rejections; /* counts the refusals that were not caused by throttling */
     /* The highest zxid seen in a reply header. The watch events for all earlier changes have
      * arrived. */
@@ -66,25 +66,26 @@ void zkc_trees_dispatch_events(struct zkc *z);
 /* Returns true if a recursive watch covers the path, so that a read does not need to set a watch on
  * the server. */
 bool zkc_trees_cover_locked(struct zkc *z, const char *path);
-/* Registers watches in libzookeeper only, after a read of a znode that a recursive watch covers. It
- * adds a data watch if the read was a getACL, and a child watch if the znode has no children. Only
- * the I/O thread may call it. */
+/* Adds watches to libzookeeper's table without sending a request. Call it after reading a znode
+ * that a recursive watch covers. It adds a data watch if the read was a getACL, and a child watch
+ * if the znode has no children. Only the I/O thread may call it. */
 void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct Stat *stat,
                         watcher_fn watcher);
 /* Sets a child watch with a setWatches request, which unlike getChildren does not transfer the
  * children's names. Returns false if the request cannot be sent now. */
 bool zkc_trees_watch_children_locked(struct zkc *z, const char *path, watcher_fn watcher);
-/* Sends one setWatches request for a series of getACL calls that want watches. The series consists
- * of `first` and of up to `followers` such calls from the head of the queue of unsent calls. Sets
- * follows_watches in each call of the series. Returns false if the request cannot be sent now. */
+/* Sets the watches for several getACL calls with one setWatches request. The request covers the
+ * call `first`, and up to `followers` more getACL calls from the head of the queue of unsent calls.
+ * Sets follows_watches in each of these calls. Returns false if the request cannot be sent now. */
 bool zkc_trees_watch_series_locked(struct zkc *z, struct zkc_call *first, size_t followers);
 /* Completes the result of a getACL call whose watches were set by a preceding setWatches, and
  * registers those watches in libzookeeper. Only the I/O thread may call it. */
 void zkc_trees_check_watches_locked(struct zkc *z, const struct zkc_call *call,
                                     struct zkc_result *result, watcher_fn watcher);
-/* Suspends the setWatches requests for getACL calls for some minutes. Call it when the connection
- * has ended after such a request. A server that has reached its limit on watches closes the
- * connection after a setWatches, whereas it would only refuse an ordinary read. */
+/* Disables zkc_trees_watch_series_locked for some minutes. Call it when the connection has ended
+ * after that function sent a setWatches request. The server may have reached its limit on watches.
+ * Such a server closes the connection after a setWatches, whereas it only refuses an ordinary
+ * read. */
 void zkc_trees_pause_series_locked(struct zkc *z);
 /* Sends the requests of a ZKC_OP_TREE call. Returns a ZooKeeper error code. */
 int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call);

@@ -111,9 +111,9 @@ static void on_check_passed(int rc, const struct Stat *stat, const void *arg)
     }
 }
 
-/* Inserts the version check, a removeWatches request, which ZooKeeper 3.4 does not know. No client
- * watches its path, so the reply is always an error. That distinguishes it from the reply to a
- * setWatches, which has the same xid. */
+/* Queues a request that tests the server's version: a removeWatches, which ZooKeeper 3.4 does not
+ * support. No client watches the path in this request, so the reply is always an error. The error
+ * distinguishes this reply from the reply to a setWatches, which has the same xid. */
 static bool insert_check(struct zkc *z)
 {
     struct buf body = BUF_EMPTY;
@@ -158,8 +158,8 @@ void zkc_trial_on_config(struct zkc *z, int rc)
 /* ---- rejections ------------------------------------------------------------------------------ */
 
 /* Returns the feature whose request the server has rejected, or ZKC_FEATURE_BASE if no request
- * explains the rejection. The feature has to be inferred, because a rejection overtakes earlier
- * replies, and all inserted requests share one xid. */
+ * explains the rejection. The feature has to be inferred for two reasons: a rejection can arrive
+ * before the replies to earlier requests, and all requests from transport_insert share one xid. */
 static enum zkc_feature find_rejected_locked(const struct zkc *z, int32_t xid)
 {
     const enum zkc_support *support = z->trial.features.support;

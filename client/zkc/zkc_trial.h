@@ -26,10 +26,12 @@ struct zkc_trial {
     struct zkc_features features;
     atomic_bool is_3_4; /* the server is ZooKeeper 3.4; copied from features for zkc_get_state */
     atomic_bool has_met_3_4; /* a copy of features.has_met_3_4 for zkc_get_state */
-    /* True from the rejection of an unknown request until the next connection attempt ends. */
+    /* True while the session reconnects because the server has rejected a request as unknown. It is
+     * cleared when that connection attempt ends. */
     atomic_bool is_redialing;
-    /* The check for ZooKeeper 3.4 has had no reply. This can still be true after a reconnect,
-     * because the server may close the connection without replying. */
+    /* True if the request that tests for ZooKeeper 3.4 has been sent and has had no reply. This can
+     * still be true after a reconnect, because the server may close the connection without
+     * replying. */
     bool is_check_unanswered;
     /* The missing feature that was logged last; only the I/O thread uses it. */
     enum zkc_feature logged;

@@ -7,8 +7,8 @@
 #include "client/reply_headers.h"
 #include "client/zkc/zkc_call.h"
 
-/* The setWatches requests are small, so that the server accepts them even if the option max_data
- * overstates its jute.maxbuffer. */
+/* The setWatches requests are kept small. The server then accepts them even if its size limit
+ * (jute.maxbuffer) is lower than the mount option max_data= suggests. */
 static const struct watch_restore_limits limits = { .packet_bytes = 8192, .window = 128 };
 
 enum { FAILURES_MAX = 5 };
@@ -53,7 +53,8 @@ bool zkc_watches_send(struct zkc *z)
 {
     struct watch_restore *restore = &z->watches.restore;
     for (const struct buf *frame; (frame = watch_restore_peek(restore)) != NULL;) {
-        /* libzookeeper's addauth and first setWatches go first */
+        /* Flush libzookeeper's queue, so that its addauth requests and its own setWatches request
+         * are sent first. */
         libzookeeper_flush(z->io.zh, 0);
         transport_flush(z->io.socket);
         if (!transport_insert(z->io.socket, buf_head(frame), buf_readable(frame))) {

@@ -77,8 +77,8 @@ static struct zkc_witness *find_crowded(struct zkc_witnesses *all, int level)
     return oldest;
 }
 
-/* Returns the entry to evict from a full set to make room for an entry of the given kind. The
- * caller still has to compare the ages of the two entries. */
+/* Chooses the entry to evict when the set is full and an entry of the given kind is to be added.
+ * The caller still has to check which of the two entries is newer. */
 static struct zkc_witness *choose_victim(struct zkc_witnesses *all, enum zkc_witness_kind kind)
 {
     struct zkc_witness *oldest[ZKC_WITNESS_KINDS] = { NULL };

@@ -28,15 +28,17 @@ struct zkc_witness {
     /* Hashes of the paths of the znode's parent and grandparent. */
     uint64_t ancestors[ZKC_WITNESS_ANCESTORS];
     char *path; /* owned */
-    /* These fields are copied from the znode's Stat. They are all 0 if the entry stands in for a
-     * deleted descendant, and zxid is then that descendant's newest change. */
+    /* These fields are copied from the znode's Stat. They are all 0 if the entry was moved here
+     * from a deleted descendant (zkc_witness_move_up). The zxid field then holds the newest change
+     * of that descendant. */
     int64_t czxid, mzxid, pzxid, mtime_ms;
 };
 
 struct zkc_witnesses {
     struct zkc_witness entries[ZKC_WITNESSES_MAX]; /* unordered; each path appears at most once */
     size_t count;
-    /* For each kind of entry, the zxid of the last entry that was dropped for lack of room. */
+    /* For each kind of entry, the zxid of the last entry that was dropped because the array was
+     * full. */
     int64_t dropped_zxid[ZKC_WITNESS_KINDS];
 };
 
@@ -54,8 +56,9 @@ void zkc_witnesses_clear(struct zkc_witnesses *all);
 /* Compares a recorded change with the znode's current Stat. Returns whether the change is intact,
  * was overwritten by a later change, or was lost. */
 enum zkc_testimony zkc_witness_compare(const struct zkc_witness *witness, const struct Stat *now);
-/* Moves the entry from a deleted znode to its parent, whose pzxid the deletion has raised. The
- * entry must not be for the root. */
+/* Makes the entry of a deleted znode refer to the znode's parent instead. The parent can stand in
+ * for the znode, because the deletion has raised the parent's pzxid. The entry must not be for the
+ * root. */
 void zkc_witness_move_up(struct zkc_witness *witness);
 
 /* Returns the zxid of the last change to the znode's data or list of children. */
