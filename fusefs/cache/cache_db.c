@@ -57,8 +57,10 @@ struct meta {
     char *hosts; /* owned */
     char *paths; /* owned */
     uint8_t salt[OWNER_SALT_BYTES];
-    uint8_t identity[OWNER_HASH_BYTES]; /* the identity's hash of type OWNER_BY_CREDENTIALS */
-    /* The identity's hash of type OWNER_BY_NAMES, or zeros if the file lacks it. */
+    /* A hash of the mount's logins, including their passwords (OWNER_BY_CREDENTIALS). */
+    uint8_t identity[OWNER_HASH_BYTES];
+    /* A hash of the mount's login names (OWNER_BY_NAMES), or zeros if the database file has no such
+     * hash. */
     uint8_t names[OWNER_HASH_BYTES];
 };
 
@@ -306,8 +308,8 @@ static bool load(struct cache_db *db)
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO))) {
         return fail(db, "not a regular file of uid %d with mode 0600", (int)geteuid());
     }
-    /* A crash before the first commit leaves a file without pages. Such a file counts as missing,
-     * and is not an error. */
+    /* A crash before the first transaction is committed leaves a database file without pages. Such
+     * a file counts as missing, and is not an error. */
     return open_sql(db) && query_number(db, "PRAGMA page_count") > 0 && check_version(db) &&
            check_structure(db) && load_meta(db) && check_owner(db) && check_records(db) &&
            prepare_all(db);
@@ -360,9 +362,10 @@ int cache_db_check_dir(const char *dir, char **error)
     return 0;
 }
 
-/* Returns the byte-range lock that identifies a mount point. The daemon that holds the flock on the
- * cache directory also read-locks one byte of it, at an offset derived from its mount point. Unlike
- * a file, this marker needs no free space, and it disappears when the daemon exits. */
+/* Returns the byte-range lock that shows which mount point is using the cache directory. The daemon
+ * that holds the flock on the directory also read-locks one byte of the directory, at an offset
+ * derived from its mount point. Unlike a marker file, this lock needs no free disk space, and it
+ * disappears when the daemon exits. */
 static struct flock mark_of(const char *mountpoint)
 {
     return (struct flock){ .l_type = F_RDLCK,
@@ -385,7 +388,8 @@ int cache_db_lock_dir(const char *dir, const char *mountpoint, char **error)
     }
     if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
         struct flock mark = mark_of(mountpoint);
-        /* If this call fails, a second mount waits for the directory instead of failing. */
+        /* An error is ignored here. Without this byte-range lock, a second mount that wants the
+         * directory merely waits for it instead of failing. */
         (void)fcntl(fd, F_OFD_SETLK, &mark);
         return fd;
     }
@@ -631,8 +635,9 @@ int cache_db_each(struct cache_db *db,
     return *error ? -EIO : 0;
 }
 
-/* Returns the narrower of the path's scopes under the stored and the current cache_paths. The two
- * settings can differ, and znodes that the current setting omits are no longer kept up to date. */
+/* Returns how far the cache covers the path. The database may have been written with a different
+ * cache_paths= option than the current one, so the function checks both and returns the lesser
+ * coverage. Znodes that the current option omits are no longer kept up to date. */
 static enum scope scope_in(const struct cache_db *db, const char *path)
 {
     enum scope stored = scope_of(db->meta.paths, path);
@@ -672,8 +677,8 @@ static void release_record(struct cache_db *db, struct record *r)
     sqlite3_reset(db->prepared[SELECT_RECORD]);
 }
 
-/* Returns true if a path that has no record can be reported as nonexistent. That is not the case
- * below a directory that the mount may not list, for example. */
+/* Returns true if a path that is not in the database can be reported as nonexistent. For example,
+ * it returns false if the mount was not permitted to list the parent directory. */
 static bool is_absent(struct cache_db *db, const char *path, enum cache_db_ephemerals ephemerals)
 {
     struct record r = { 0 };

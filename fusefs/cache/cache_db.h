@@ -81,9 +81,9 @@ enum cache_db_ephemerals {
     CACHE_DB_EPHEMERALS_UNKNOWN,
 };
 
-/* Serves a read from the database. Calls done once, with the stored reply of the ensemble, or with
- * ZKC_OFFLINE if the database lacks the information, and returns 0. On failure, returns -EIO with a
- * message in *error and does not call done; the caller must then close the database. */
+/* Serves a read from the database. On success, calls done once and returns 0. done receives the
+ * stored reply, or ZKC_OFFLINE if the database lacks the information. On failure, returns -EIO with
+ * a message in *error, and does not call done. The caller must then close the database. */
 int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
                   enum cache_db_ephemerals ephemerals, zkc_done_fn done, void *arg, char **error);
 

@@ -23,9 +23,11 @@
 #define MODULE "cache"
 
 enum {
-    /* The pause between update passes, which limits the cache to one commit a second. */
+    /* The pause between two updates of the cache, which limits them to one database transaction a
+     * second. */
     PASS_PAUSE_MS = 1000,
-    /* The interval between update passes when nothing changes, if recheck_time is 0. */
+    /* If the option recheck_time= is 0 and nothing changes, the cache is still updated at this
+     * interval. */
     HEARTBEAT_MS = 60000,
     RECHECK_ZNODES = 1000,
     OPEN_PAUSE_MS = 50,
@@ -44,9 +46,10 @@ struct disk_cache {
     pthread_t thread;
     bool has_thread;
 
-    /* A cached tree exists, and the ensemble has not rejected the mount's credentials. */
+    /* True if a cached tree exists, and the ensemble has not rejected the mount's credentials. */
     atomic_bool can_serve;
-    /* The monotonic time before which no further refused read is logged. */
+    /* Limits the warnings about refused background reads: none is logged before this monotonic
+     * time. */
     _Atomic int64_t refusal_log_ms;
     atomic_bool is_booting; /* disk_cache_boot was called, and the session has not connected yet */
 
@@ -58,7 +61,7 @@ struct disk_cache {
      * reply_lock. */
     bool has_replied;
 
-    /* A leaf in the lock order. It protects the fields from here to is_stopped. */
+    /* Protects the fields from here to is_stopped. This lock comes last in the lock order. */
     pthread_mutex_t lock;
     pthread_cond_t wake;
     struct list reads;     /* the struct zk_request that wait for a reply from the cache */
@@ -78,13 +81,15 @@ struct disk_cache {
     int lock_fd; /* holds the lock on the cache directory; negative until the lock is acquired */
     int backoff_ms;
     bool is_mirror_committed;
-    /* The database file has missed a deletion or an ACL change. It must be deleted, but that has
-     * not been possible yet. */
+    /* True if the database file must be deleted, because a znode's deletion or ACL change could not
+     * be stored in it. The flag stays set while the outdated file remains on disk. */
     bool is_condemned;
     bool has_open_warning;
     bool is_serving_logged;
     int64_t started_ms, open_ms, pass_ms, recheck_ms;
-    int64_t renew_ms; /* when to replace the frozen mirror; 0 if no replacement is scheduled */
+    /* When to replace c->mirror after an error has stopped it from updating the cache; 0 if no
+     * replacement is scheduled. */
+    int64_t renew_ms;
     int64_t pass_wall_ms;
 };
 
@@ -287,7 +292,8 @@ static void open_db(struct disk_cache *c)
 }
 
 /* Logs and frees a database error, then reopens the database and verifies it, because the error may
- * have damaged the file. Also freezes the mirror, which no longer matches the file. */
+ * have damaged the file. Also stops further updates with mirror_freeze, because the state in
+ * c->mirror no longer matches the file. */
 static void recover_db(struct disk_cache *c, const char *operation, char *take_error)
 {
     log_warn(MODULE, "cannot %s %s", operation, take_error);
@@ -312,8 +318,8 @@ static void seed_mirror(struct disk_cache *c)
 {
     char *error = NULL;
     if (cache_db_each(c->db, seed_record, c, &error) != 0) {
-        /* The mirror has not loaded every record, so it could not keep the whole database
-         * current. */
+        /* Delete the database. Some of its records were not loaded into c->mirror, so they could
+         * not be kept up to date. */
         discard_copy(c);
         recover_db(c, "read", error);
     }
@@ -396,9 +402,9 @@ static void serve(struct disk_cache *c, struct zk_request *a)
                                                                   : MIRROR_GET_ACL;
     struct cached_read r = { c, a };
     char *error = NULL;
-    /* After a boot, the sessions that owned ephemeral znodes when the tree was cached have long
-     * ended, so those znodes count as absent. A mount that was already running must assume that
-     * they may still exist. */
+    /* Decide how to report ephemeral znodes, which are not cached. If the mount is new and has
+     * never connected, their sessions are assumed to have ended long ago, so the znodes count as
+     * absent. A mount that was already running must assume that they may still exist. */
     pthread_mutex_lock(&c->lock);
     bool is_running = c->was_connected || c->options.is_successor;
     pthread_mutex_unlock(&c->lock);
@@ -429,9 +435,9 @@ static void note_serving(struct disk_cache *c)
 
 /* ---- cache thread: update passes ------------------------------------------------------------- */
 
-/* Handles a mirror that has stopped updating the cache, and schedules its replacement with
- * exponential backoff. The new mirror will read the whole tree again. Until then the last complete
- * copy stays on disk, and only deletions and ACL changes are applied to it. */
+/* Handles an error that has stopped c->mirror from updating the cache. Schedules a new mirror with
+ * exponential backoff, which will read the whole tree again. Until then the last complete copy of
+ * the tree stays on disk, and only deletions and ACL changes are applied to that copy. */
 static void note_frozen(struct disk_cache *c)
 {
     pthread_mutex_lock(&c->lock);
@@ -449,8 +455,9 @@ static void note_frozen(struct disk_cache *c)
     c->backoff_ms = c->backoff_ms < BACKOFF_MAX_MS / 2 ? 2 * c->backoff_ms : BACKOFF_MAX_MS;
 }
 
-/* Replaces the frozen mirror with a new one. Freeing the old mirror is safe, because it has no read
- * outstanding and only this thread starts reads by beginning a pass. */
+/* Replaces c->mirror, which has stopped updating the cache after an error, with a new mirror.
+ * Freeing the old mirror is safe: none of its reads is outstanding, and only this thread can start
+ * another round of reads. */
 static void renew_mirror(struct disk_cache *c)
 {
     struct list withdrawals;
@@ -468,9 +475,10 @@ static void renew_mirror(struct disk_cache *c)
     publish_copy(c);
 }
 
-/* Begins an update pass. Every pass receives at least one reply from a server, so once it is
- * committed, the cache is known to be current as of the start of the pass. That time is not
- * advanced if the pass leaves out deferred changes. */
+/* Begins a round of reads that updates the cache (a pass), and records its start time. Every pass
+ * receives at least one reply from a server. Once its results are stored, the cache is therefore
+ * known to be current as of that time. The time is not recorded if the pass skips changes that
+ * mirror_defer has delayed. */
 static void begin_pass(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
@@ -494,8 +502,8 @@ static int64_t max_ms(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-/* Returns the time at which the next update pass may begin, or INT64_MAX if no pass can begin until
- * the state changes. */
+/* Returns the time at which the next update of the cache may begin. Returns INT64_MAX if an update
+ * is not possible now, for example because the session is disconnected. */
 static int64_t pass_due_ms_locked(const struct disk_cache *c)
 {
     if (!c->db || !can_update(c)) {
@@ -517,9 +525,9 @@ static bool is_finished_locked(const struct disk_cache *c, int64_t now_ms)
 
 typedef void (*task_fn)(struct disk_cache *c);
 
-/* Returns the task that must run before any read is served from the database, or NULL. Deletions
- * and ACL changes need such a task only while update passes cannot complete, because a pass
- * normally stores them. */
+/* Returns the task that must run before any read is served from the database, or NULL. One such
+ * task loads the existing records. The other stores pending deletions and ACL changes. It is needed
+ * only while the regular updates, which normally store these changes, cannot complete. */
 static task_fn urgent_task_locked(const struct disk_cache *c)
 {
     enum mirror_state state = mirror_state(c->mirror);
@@ -534,9 +542,9 @@ static task_fn urgent_task_locked(const struct disk_cache *c)
                                                                                    : NULL;
 }
 
-/* Returns true if it is time to replace the frozen mirror. The mirror first gets up to HEARTBEAT_MS
- * to read its pending ACL changes, because storing a change without the new ACL makes the znode
- * unreadable in the cache. */
+/* Returns true if it is time to replace c->mirror, which has stopped updating the cache after an
+ * error. The old mirror first gets up to HEARTBEAT_MS to read the ACLs that have changed. If an ACL
+ * change were stored without the new ACL, the znode would become unreadable in the cache. */
 static bool is_renewal_due_locked(const struct disk_cache *c, int64_t now_ms)
 {
     return c->renew_ms != 0 && now_ms >= c->renew_ms && c->stop_ms == 0 && c->db && can_update(c) &&
@@ -544,8 +552,8 @@ static bool is_renewal_due_locked(const struct disk_cache *c, int64_t now_ms)
            (!mirror_has_withdrawals(c->mirror) || now_ms >= c->renew_ms + HEARTBEAT_MS);
 }
 
-/* Returns the task that is due. If no task is due, waits for a wakeup or a timeout, after which it
- * may return NULL. */
+/* Returns the next task for the cache's thread. If no task is due, the function waits for a wakeup
+ * or a timeout, and may then return NULL. */
 static task_fn next_task_locked(struct disk_cache *c)
 {
     int64_t now_ms = clock_now_ms();
@@ -634,8 +642,8 @@ bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request)
     return disk_cache_is_serving(c, &state) && enqueue(c, zk_request);
 }
 
-/* Calls fn on the mirror with the lock held. Wakes the cache's thread only if the mirror's state
- * changes, so a burst of invalidations causes a single wakeup. */
+/* Calls fn on c->mirror with the lock held. Wakes the cache's thread only if the result of
+ * mirror_state changes, so that a burst of calls causes a single wakeup. */
 static void invalidate(struct disk_cache *c, void (*fn)(struct mirror *m, const char *path),
                        const char *path)
 {
@@ -658,10 +666,10 @@ static void withdraw_acl(struct mirror *m, const char *path)
     mirror_withdraw(m, path, false);
 }
 
-/* Updates the mirror after a reply to a request that is not a read. A session has only one watch
- * for each path and kind, so when the core removes its watches, the mirror loses its own and must
- * read the znode again. The mount's own deletions are recorded here, because the mirror may not
- * have set a watch on the znode yet. */
+/* Updates c->mirror after a reply to a request that is not a read. The cache shares its watches
+ * with the rest of the mount, because a session has only one watch for each path and kind. So when
+ * the mount removes a watch, the cache must read the znode again. The mount's own deletions are
+ * also recorded here, because the cache may not be watching the znode yet. */
 static void on_write_reply(struct disk_cache *c, const struct zk_request *a, int rc)
 {
     if (a->kind == ZK_REQUEST_UNWATCH || (a->kind == ZK_REQUEST_SET_ACL && rc != ZOK)) {
@@ -701,7 +709,8 @@ bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
     }
     if (!session_state(c).is_read_only) {
         pthread_mutex_lock(&c->lock);
-        /* No wakeup is needed: the cache's thread starts any resulting pass at its next tick. */
+        /* No wakeup is needed. The cache's thread wakes every TICK_MS, and then starts any update
+         * that this reply has made necessary. */
         mirror_observe(c->mirror, zk_request->path, result);
         pthread_mutex_unlock(&c->lock);
     }
@@ -791,10 +800,11 @@ bool disk_cache_get_info(struct disk_cache *c, struct disk_cache_info *out)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-/* Locks the cache directory, retrying for up to LOCK_GRACE_MS unless this daemon takes over a
- * running mount. The previous daemon may briefly keep the lock, because umount(8) returns before
- * its final update. If the old mount lives on in a container, that daemon keeps the lock
- * indefinitely, which must not prevent the host from mounting again. */
+/* Locks the cache directory, and retries for up to LOCK_GRACE_MS. A daemon that takes over a
+ * running mount does not retry. The retries are needed because umount(8) returns before the
+ * previous daemon has made its final update and released the lock. They are limited because an old
+ * mount that lives on in a container keeps the lock indefinitely, and the host must still be able
+ * to mount again. */
 static int lock_dir(const struct disk_cache_options *o, char **error)
 {
     int64_t deadline_ms = clock_now_ms() + (o->is_successor ? 0 : LOCK_GRACE_MS);

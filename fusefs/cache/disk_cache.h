@@ -83,15 +83,15 @@ bool disk_cache_is_serving(const struct disk_cache *c, const struct zkc_state *s
 /* Offers a request to the cache before it is sent to ZooKeeper. Returns true if the cache takes the
  * request over, which it does during an outage for reads that must not wait for a server. */
 bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request);
-/* Shows the cache the reply to one of the core's requests, before the core receives it. Returns
- * true if the request is a read that failed because no server was reachable, and the cache takes it
- * over. */
+/* Lets the cache inspect the reply to one of the mount's requests, before the mount's core receives
+ * the reply. Returns true if the cache takes the request over. It does so for a read that failed
+ * because no server was reachable. */
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result);
 void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);
 /* Call this instead of disk_cache_on_watch if the event reports new data or children in a directory
- * that is marked as quiet. The cache then delays reading the change until its next periodic
- * recheck. c must not be NULL. */
+ * that has the attribute user.zk.quiet. The cache does not read such a change at once, but at its
+ * next periodic recheck. c must not be NULL. */
 void disk_cache_on_quiet_change(struct disk_cache *c, const char *path);
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name);
 /* Notifies the cache of a session event, and returns the event to pass on to the core. Replies from

@@ -14,12 +14,13 @@
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 
-/* How often the reads of one znode may be restarted before the znode is postponed to the next
- * pass. */
+/* How often the reads of one znode may be restarted. After that, the znode is left for the next
+ * update of the cache. */
 enum { RESTARTS_MAX = 3 };
 
-/* The number of bytes by which a record may grow when an ACL change is stored outside a regular
- * commit. A larger record is replaced with a record that denies every read. */
+/* When an ACL change is stored outside a regular update of the database, the znode's record may
+ * grow by at most this many bytes. A larger record is replaced with a record that denies every
+ * read. */
 enum { WITHDRAWAL_SLACK_BYTES = 1024 };
 
 enum need { NEED_NOTHING, NEED_LATER_VISIT, NEED_CHECK, NEED_VISIT };
@@ -32,8 +33,8 @@ struct node {
     /* Links the node into mirror.deferred, mirror.dirty or mirror.queue, unless need is
      * NEED_NOTHING. */
     struct list work;
-    /* Links the node into mirror.withdrawn from its deletion or ACL change until a pass has read it
-     * again. Empty at other times. */
+    /* Links the node into mirror.withdrawn if the znode was deleted or its ACL changed, and the
+     * znode has not been read again since. Empty at other times. */
     struct list withdrawn;
     struct node *parent;
     struct visit *visit; /* the reads in progress for this znode, or NULL */
@@ -46,8 +47,8 @@ struct node {
     bool is_listed; /* temporary mark: the znode is in the listing that is being compared */
     /* Why the node is in mirror.withdrawn: true for a deletion, false for a new ACL. */
     bool is_deleted;
-    /* This mirror has read the record from the ensemble, so an unchanged Stat proves that the
-     * record is current. */
+    /* True only if the record was read from the ensemble, and not merely loaded from the disk. Only
+     * then does an unchanged Stat prove that the record is current. */
     bool is_verified;
     size_t record_bytes;  /* size of the znode's encoded record; 0 if it has none */
     uint64_t record_hash; /* hash of the encoded record; 0 if the record on disk may differ */
@@ -60,7 +61,8 @@ struct visit {
     struct mirror_read read; /* must be the first member */
     struct list link;        /* in mirror.ready while the next read waits to be sent */
     struct node *node;       /* NULL if the node was removed during the visit */
-    /* The visit only compares the Stat, and marks the node dirty if the Stat has changed. */
+    /* If true, the znode's data are not read. Only its Stat is compared, and a changed Stat
+     * schedules the znode for a full read. */
     bool only_checks;
     bool is_listed; /* getChildren has succeeded */
     int restarts;
@@ -86,9 +88,9 @@ struct mirror {
     struct htable nodes;
     struct list all;         /* every struct node, in the order in which they are rechecked */
     struct list deferred;    /* the nodes that wait for mirror_end_deferral */
-    struct list dirty;       /* the nodes to read in the next pass */
-    struct list queue;       /* the nodes to read in the current pass */
-    struct list ready;       /* the visits whose next read can be sent */
+    struct list dirty;       /* the nodes to read in the next round of reads */
+    struct list queue;       /* the nodes to read in the current round of reads */
+    struct list ready;       /* each struct visit whose next read can be sent */
     struct list changes;     /* list of struct mirror_change */
     struct list withdrawals; /* list of struct mirror_change: deletions and ACL changes */
     struct list withdrawn;   /* the nodes that were reported as deleted or as having a new ACL */
@@ -97,9 +99,10 @@ struct mirror {
     size_t outstanding;
     size_t path_bytes;
     size_t record_bytes;
-    /* The number of nodes at the front of the list `all` that the current pass has yet to queue. */
+    /* While every znode is being reread, the number of nodes at the front of the list `all` that
+     * have not been queued yet. */
     size_t unvisited;
-    bool is_all_dirty; /* the next pass must read every znode */
+    bool is_all_dirty; /* the next round of reads must cover every znode */
     bool is_in_pass;
     bool is_seeded;
     /* The list `withdrawn` has nodes that mirror_take_withdrawals has yet to return. */
@@ -139,9 +142,9 @@ static void fail(struct mirror *m, int rc)
     m->has_failed = true;
 }
 
-/* Freezes the mirror if its size exceeds limit. During a pass the callers allow twice the
- * configured size, because a pass may find a moved subtree under its new name before it notices
- * that the old name is gone. */
+/* Stops updating the cache (mirror_freeze) if the cached tree is larger than limit. While reads are
+ * in progress, the callers pass twice the configured size. The reason is that a moved subtree may
+ * be found under its new name before its old name is known to be gone. */
 static void check_size(struct mirror *m, size_t limit)
 {
     if (mirror_bytes(m) > limit) {
@@ -275,8 +278,8 @@ static void set_children(struct mirror *m, struct node *dir, const struct String
     }
 }
 
-/* Adds pinned nodes, which are never removed, for the path top and its ancestors. It works down
- * from the root, and stops after the first node that lies inside a cached subtree. */
+/* Adds permanent nodes for the path `top` and its ancestors. The function works down from the root,
+ * and stops after the first node that lies inside a cached subtree. */
 static void pin(struct mirror *m, const char *top, size_t top_len)
 {
     struct node *n = NULL;
@@ -343,8 +346,8 @@ static void postpone(struct mirror *m, struct visit *v)
     end_visit(m, v);
 }
 
-/* Starts the reads of a znode again, because it was replaced or its ACL changed between two
- * replies. After RESTARTS_MAX restarts, postpones the znode to the next pass. */
+/* Starts the reads of a znode again, because the znode was replaced or its ACL changed between two
+ * replies. After RESTARTS_MAX restarts, the znode is left for the next update of the cache. */
 static void restart(struct mirror *m, struct visit *v)
 {
     clear_record(v);
@@ -375,9 +378,9 @@ static bool is_current(const struct node *n, const struct Stat *stat)
            n->stat.mtime == stat->mtime && (n->is_ancestor || n->stat.pzxid == stat->pzxid);
 }
 
-/* Stores a reply's Stat in the visit's record, unless the record already has a Stat, so that the
- * fields about children keep matching the listing. Returns false if the two Stats belong to
- * different znodes or ACL versions. */
+/* Stores a reply's Stat in v->record. If the record already has a Stat, that Stat is kept, so that
+ * its fields about children still match the list of children that was read. Returns false if the
+ * two Stats belong to different znodes or ACL versions. */
 static bool merge_stat(struct visit *v, const struct Stat *stat)
 {
     struct record *r = &v->record;
@@ -610,8 +613,9 @@ void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdr
             list_remove(l);
         }
     }
-    /* The changes just returned may hold outdated records of the nodes that remain in m->withdrawn,
-     * so those nodes must be withdrawn from the database again. */
+    /* The nodes that remain in m->withdrawn were deleted or got a new ACL, and still need to be
+     * read. The list `changes` may hold outdated records of them, so mirror_take_withdrawals must
+     * report these nodes again. */
     m->has_untaken = !list_is_empty(&m->withdrawn);
 }
 
@@ -641,7 +645,7 @@ void mirror_defer(struct mirror *m, const char *path)
     if (n->need != NEED_NOTHING) {
         schedule(&m->dirty, n, NEED_VISIT);
     } else if (n->record_bytes > 0 || n->visit || n->is_pinned) {
-        /* The condition skips ephemeral znodes, which have a node but no record. */
+        /* Ephemeral znodes do not reach this branch, because they have a node but no record. */
         schedule(&m->deferred, n, NEED_LATER_VISIT);
     }
 }
@@ -788,8 +792,8 @@ static void keep_observation(struct mirror *m, const char *path, const struct zk
     if (result->rc == ZOK && result->names) {
         o->has_names = copy_names(&o->names, result->names);
         if (!o->has_names) {
-            /* Without the listing, any child may have been deleted, so make the directory
-             * unreadable. */
+            /* The list of children could not be copied, so a deleted child would go unnoticed. Make
+             * the directory unreadable in the cache. */
             mirror_withdraw(m, path, false);
         }
     }
@@ -852,8 +856,8 @@ void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals)
         schedule(&m->dirty, n, NEED_VISIT);
     }
     m->has_untaken = false;
-    /* If the existing records were never loaded, there is nothing to compare the saved replies
-     * with. */
+    /* Discard any replies that mirror_observe has saved. They remain only if the records on disk
+     * were never loaded, so there is nothing to compare them with. */
     free_observations(m);
 }
 

@@ -46,12 +46,15 @@ enum { MIRROR_VISITS_MAX = 64 };
 
 /* The state of the mirror, which determines the functions that the caller must call next. */
 enum mirror_state {
-    MIRROR_NEW, /* call mirror_seed and mirror_end_seed */
+    /* The caller must load the existing records with mirror_seed, and then call mirror_end_seed. */
+    MIRROR_NEW,
     MIRROR_CLEAN,
-    MIRROR_DIRTY,   /* call mirror_begin_pass */
-    MIRROR_READING, /* call mirror_next_read and mirror_on_reply */
-    MIRROR_READ,    /* call mirror_end_pass */
-    /* Failed permanently, with no read outstanding. mirror_error returns the cause. */
+    MIRROR_DIRTY, /* Some znodes need to be read. The caller must call mirror_begin_pass. */
+    /* Reads are in progress. The caller must call mirror_next_read and mirror_on_reply. */
+    MIRROR_READING,
+    MIRROR_READ, /* All reads have completed. The caller must call mirror_end_pass. */
+    /* The mirror has failed permanently, and no read is outstanding. mirror_error returns the
+     * cause. */
     MIRROR_FAILED,
 };
 
@@ -73,9 +76,9 @@ struct mirror_change {
     char path[];
 };
 
-/* Creates a mirror of the subtrees in paths, which is borrowed (scope.h has its format). The first
- * pass reads every znode, and returns the znodes that differ from the records given to
- * mirror_seed. */
+/* Creates a mirror, which tracks the znodes that the disk cache must read. `paths` names the
+ * subtrees to cache (see scope.h), and is borrowed. The first round of reads covers every znode,
+ * and returns those that differ from the records given to mirror_seed. */
 struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed);
 /* Frees the mirror, which may be NULL. No read may be outstanding. */
 void mirror_free(struct mirror *m);
@@ -83,14 +86,14 @@ void mirror_free(struct mirror *m);
 /* Loads one record of the existing disk cache into the mirror. bytes is the encoding of r. Parents
  * must be loaded before their children. */
 void mirror_seed(struct mirror *m, const char *path, const struct record *r, struct slice bytes);
-/* Ends the loading of existing records, and applies the calls of mirror_withdraw and mirror_observe
- * that were made before it was complete. */
+/* Ends the loading of existing records. Calls of mirror_withdraw and mirror_observe that were made
+ * earlier take effect now. */
 void mirror_end_seed(struct mirror *m);
 
 enum mirror_state mirror_state(const struct mirror *m);
-/* Returns the reason why the mirror is frozen or has failed: ZKC_TOO_LARGE, ZKC_NO_MEMORY, the
- * result of a failed read, or the code that was passed to mirror_freeze. Returns ZOK for a healthy
- * mirror. */
+/* Returns the error that has stopped the mirror from updating the cache, or ZOK if there is none.
+ * The error is ZKC_TOO_LARGE, ZKC_NO_MEMORY, the result of a failed read, or the code that was
+ * passed to mirror_freeze. */
 int mirror_error(const struct mirror *m);
 /* Freezes the mirror permanently, with rc as the reason. From then on it adds no znodes, and
  * reports only deleted or replaced znodes and ACL changes. */
@@ -101,9 +104,10 @@ size_t mirror_bytes(const struct mirror *m);
 /* Schedules the znode to be read again, because it may have changed or lost a watch. Ignores paths
  * that the mirror does not track. */
 void mirror_invalidate(struct mirror *m, const char *path);
-/* Records that the znode has new data or children, but delays reading it until mirror_end_deferral,
- * unless it must be read for another reason. The watch that fired is not renewed in the meantime,
- * so further changes cost nothing. The znode's other watch still reports a deletion. */
+/* Records that the znode has new data or children, but delays reading the znode until
+ * mirror_end_deferral. The znode is read sooner if another change requires that. The watch that
+ * fired is not renewed in the meantime, so further changes cause no work. A deletion is still
+ * noticed, because each znode has both a data watch and a child watch. */
 void mirror_defer(struct mirror *m, const char *path);
 void mirror_end_deferral(struct mirror *m);
 bool mirror_has_deferred(const struct mirror *m);
@@ -112,28 +116,30 @@ void mirror_invalidate_dir(struct mirror *m, const char *path);
 void mirror_invalidate_all(struct mirror *m);
 /* Records that the znode was deleted or, if is_deleted is false, that it has a new ACL. */
 void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted);
-/* Records that the znode exists. If mirror_withdraw had reported it as deleted, it has been
- * recreated, and is now treated as a znode with a new ACL. */
+/* Records that the znode exists. If mirror_withdraw had reported the znode as deleted, the znode
+ * must have been recreated, and is now treated as if its ACL had changed. */
 void mirror_note_created(struct mirror *m, const char *path);
 /* Inspects the reply to one of the mount's ordinary reads. The reply may reveal a
  * deletion, or an ACL change, which no watch reports. */
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result);
-/* Makes the next pass check whether the Stats of count znodes are still current. Successive calls
- * cycle through all znodes. */
+/* Schedules `count` znodes for a check that their cached Stats are still current. The checks run in
+ * the next round of reads (mirror_begin_pass). Successive calls cycle through all znodes. */
 void mirror_recheck(struct mirror *m, size_t count);
 
 void mirror_begin_pass(struct mirror *m);
 /* Returns the next read to send to ZooKeeper, or NULL if there is none at the moment. */
 struct mirror_read *mirror_next_read(struct mirror *m);
 void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result);
-/* Ends the pass, and appends its results to two lists of struct mirror_change. changes receives all
- * changes, oldest first, or nothing if the mirror is frozen. withdrawals receives the deletions and
- * ACL changes, which the caller needs only if it does not commit changes. */
+/* Ends the round of reads that mirror_begin_pass started, and appends the results to two lists of
+ * struct mirror_change. The list `changes` receives all changes, oldest first, or nothing if
+ * mirror_error reports an error. The list `withdrawals` receives only the deletions and ACL
+ * changes. The caller needs `withdrawals` only if it does not store `changes` in the database. */
 void mirror_end_pass(struct mirror *m, struct list *changes, struct list *withdrawals);
 
 bool mirror_has_withdrawals(const struct mirror *m);
-/* Appends the pending deletions and ACL changes to withdrawals. Use this when no pass can complete.
- * A znode whose new ACL has not been read yet gets a record that denies every read. */
+/* Appends the pending deletions and ACL changes to the list `withdrawals`. Use this when the cache
+ * cannot be updated normally, for example during an outage. A znode whose new ACL has not been read
+ * yet gets a record that denies every read. */
 void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals);
 
 void mirror_free_changes(struct list *changes);
