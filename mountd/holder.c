@@ -17,9 +17,10 @@
 #include "common/clock.h"
 #include "common/log.h"
 
-/* GREETING_MS limits the wait for the guard's greeting. It is long because the guard may be busy
- * with another successor that is waiting for its ZooKeeper session. DYING_MS is the time allowed
- * for a daemon to exit after kill(2). */
+/* GREETING_MS limits the wait for the first message from the guard process, which keeps the mount
+ * open between daemons. The limit is long because the guard may be busy with another new daemon
+ * that is waiting for its ZooKeeper session. DYING_MS is the time allowed for a daemon to exit
+ * after kill(2). */
 enum { NAME_BYTES = 96, BACKLOG = 64, GREETING_MS = 60000, DYING_MS = 500, SILENCE_MS = 3000 };
 
 /* ---- messages ------------------------------------------------------------------------------- */
@@ -194,8 +195,8 @@ static enum holder_message greet(const char *name, int64_t deadline_ms, struct h
         message = hear(fd, left_ms > 0 ? (int)left_ms : 0, out);
     }
     out->fd[HOLDER_CONNECTION] = fd;
-    /* Check that the FUSE connection is still alive. The guard could belong to an unmounted file
-     * system that had the same device number. */
+    /* Check that the received /dev/fuse descriptor is still connected. The process that sent it
+     * could belong to an unmounted file system that had the same device number. */
     bool is_usable = out->fd[HOLDER_LISTENER] >= 0 &&
                      poll(&(struct pollfd){ .fd = out->fd[HOLDER_DEVICE] }, 1, 0) == 0;
     if (!is_usable) {

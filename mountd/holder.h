@@ -7,14 +7,15 @@
  * mount's guard process (guard.h), which outlives the daemon, listens on the socket and offers the
  * descriptors of /dev/fuse and of the saved state. The socket's abstract name contains the mount's
  * device number, a hash of the mount point, and a random part, so that no other user can claim the
- * name first. Each end requires its peer to be the same user. Each message is one byte:
+ * name first. Each end requires its peer to be the same user.
  *
- *   guard                                  successor
- *   HOLDER_SERVED or _VACANT, and fds -->  checks the state; may disconnect with no effect
- *                                     <--  HOLDER_TAKE
- *   makes the old daemon exit
- *   HOLDER_VACANT                     -->  restores the state, and serves the mount
- *   exits                             <--  HOLDER_RELEASE, from the successor's guard
+ * Each message is one byte. A takeover proceeds as follows:
+ *
+ *   1. The guard sends HOLDER_SERVED or HOLDER_VACANT, together with the descriptors.
+ *   2. The successor checks the saved state. It may still disconnect without any effect.
+ *   3. The successor sends HOLDER_TAKE, and the guard makes the old daemon exit.
+ *   4. The guard sends HOLDER_VACANT. The successor restores the state and serves the mount.
+ *   5. The successor's own guard sends HOLDER_RELEASE, and the old guard exits.
  *
  * The guard talks to one successor at a time. These messages must never change, because the guard
  * and the successor may come from different releases.
@@ -23,19 +24,22 @@
 #include <stddef.h>
 
 enum holder_message {
-    HOLDER_NONE = 0,     /* there is no guard, or it has closed the connection */
+    /* No message: the mount has no guard process (guard.h), or that process has closed the
+     * connection. */
+    HOLDER_NONE = 0,
     HOLDER_SERVED = 'S', /* the mount's daemon is running */
-    /* The mount's daemon has exited. The guard sends this as its greeting, or when the daemon exits
-     * later. */
+    /* The mount's daemon has exited. The guard process, which keeps the mount open between daemons,
+     * sends this as its first message, or later when the daemon exits. */
     HOLDER_VACANT = 'V',
     HOLDER_TAKE = 'T',
-    HOLDER_RELEASE = 'R', /* tells the guard to close its descriptors and exit */
+    /* Tells the guard process, which has kept the mount open, to close its descriptors and exit. */
+    HOLDER_RELEASE = 'R',
 };
 
 enum { HOLDER_DEVICE, HOLDER_STATE, HOLDER_LISTENER, HOLDER_CONNECTION, HOLDER_FD_COUNT };
 
-/* The descriptors that are involved in a takeover, indexed by HOLDER_DEVICE and the other constants
- * above. An absent descriptor is -1. */
+/* The descriptors that a new daemon needs to take over a mount, indexed by HOLDER_DEVICE and the
+ * other constants above. An absent descriptor is -1. */
 struct holder_fds {
     int fd[HOLDER_FD_COUNT];
 };
@@ -48,14 +52,16 @@ int holder_listen(const char *mountpoint);
  * different user. */
 int holder_accept(int listener);
 
-/* Connects to the mount's guard, and returns the guard's greeting, or HOLDER_NONE if there is no
- * guard. For any other result, the caller must close the descriptors in *out. */
+/* Connects to the guard process, which keeps the mount open between daemons. Returns the guard's
+ * first message, or HOLDER_NONE if the mount has no guard. For any other result, the caller must
+ * close the descriptors in *out. */
 enum holder_message holder_connect(const char *mountpoint, struct holder_fds *out);
 void holder_close(struct holder_fds *fds);
 
-/* Returns HOLDER_SERVED if the mount has a running daemon, HOLDER_VACANT if only its guard is left,
- * or HOLDER_NONE if it has no guard. It waits briefly, in case the daemon has just been killed. It
- * never sends a FUSE request, which could block. */
+/* Finds out whether a daemon serves the mount, by connecting to the guard process, which keeps the
+ * mount open between daemons. Returns HOLDER_SERVED if a daemon is running, HOLDER_VACANT if only
+ * the guard is left, or HOLDER_NONE if there is no guard. The function waits briefly, in case the
+ * daemon has just been killed. It never sends a FUSE request, which could block. */
 enum holder_message holder_probe(const char *mountpoint);
 
 /* Sends a packet, together with the descriptors in fds up to the first that is -1. fds may be NULL.

@@ -14,9 +14,10 @@
 
 #define AT(field) offsetof(struct mountd_options, field)
 
-/* The options that name local files, each with the first start_kind that refuses a path below the
- * mount point. Most are refused only in a takeover, because a fresh daemon reads its credentials
- * before it mounts, and writes its pid file once it is serving. */
+/* The options that name local files. refused_from is the first start_kind for which the option's
+ * path must be outside the mount point. Most options have this restriction only when the daemon
+ * takes over a running mount. A daemon that makes a new mount reads its credentials before it
+ * mounts, and writes its pid file once it is serving. */
 static const struct {
     const char *name;
     size_t offset;

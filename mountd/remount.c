@@ -98,7 +98,7 @@ static int change(const struct fusefs_options *o, const char *mountpoint)
 
 /* ---- the other options ----------------------------------------------------------------------- */
 
-/* The text omits options that matter only at startup, such as mount_timeout. */
+/* The returned text omits the options that matter only at startup, such as mount_timeout=. */
 char *remount_print_settings(const struct mountd_options *o)
 {
     static const char *const levels[] = { "error", "warn", "info", "debug", "trace" };
@@ -177,21 +177,23 @@ static char *find_value(const char *settings, const char *name)
 
 struct comparison {
     char *const *argv;
-    /* True if mount(8) took the options from the kernel's mount table, which shows only a few
-     * options and the source of the original mount. */
+    /* True if mount(8) took the options from the kernel's mount table. That table shows only a few
+     * options, and it shows the servers with which the mount was first made. */
     bool is_from_table;
     bool is_complete; /* an option that is not given counts as a request for its default */
     char *running;    /* the running daemon's settings, or NULL if they are unknown */
     char *defaults;
 };
 
-/* Returns a message if the remount requests a value for this option that the running daemon does
- * not have, or is not known to have. Otherwise returns NULL. */
+/* Compares the value that the remount requests for one option with the running daemon's value.
+ * Returns an error message if the values differ, or if the daemon's value is unknown and the
+ * request is not for the default. Otherwise returns NULL. */
 static char *compare_option(const struct comparison *c, const char *name, const char *wanted)
 {
     bool is_hosts = strcmp(name, "hosts") == 0;
     bool counts = is_hosts ? !c->is_from_table : c->is_complete || is_given(c->argv, name);
-    /* compare_flags checks these. */
+    /* Skip an option that was not requested. Also skip the kernel's mount flags, which
+     * compare_flags checks. */
     if (!counts || has_word("ro,allow_other,default_permissions", name)) {
         return NULL;
     }
@@ -237,9 +239,9 @@ static char *print_defaults(void)
     return settings;
 }
 
-/* Returns a message if the remount would change a kernel mount flag that cannot change, or else
- * NULL. It also consults the mount table, because the guard of another user's mount does not hand
- * out the saved state. */
+/* Returns an error message if the remount would change a kernel mount flag that cannot change, or
+ * else NULL. The function checks the mount table as well as the daemon's saved state, because the
+ * saved state of another user's mount is not accessible. */
 static char *compare_flags(const struct comparison *c, const struct mountd_options *o,
                            const char *mountpoint, int state_fd)
 {

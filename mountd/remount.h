@@ -12,8 +12,9 @@
 struct fusefs_options;
 struct mountd_options;
 
-/* Returns "ro" or "noexec" if the options contain that flag but `shown`, the flags in the mount
- * table, does not. Otherwise returns NULL. */
+/* Detects a restriction that the options request but the mount does not have. Returns "ro" or
+ * "noexec" if that flag is in the options but not in `shown`, the flags from the mount table.
+ * Otherwise returns NULL. */
 const char *remount_find_lifted(const struct fusefs_options *o, const char *shown);
 
 /* Returns the options as `name=value` lines. The daemon saves this text, so that a remount can
@@ -25,8 +26,9 @@ char *remount_print_settings(const struct mountd_options *o);
 char *remount_find_in_table(const char *table, const char *mountpoint);
 
 /* Returns true if a daemon already serves the mount point with these servers and options, although
- * the mount table lists different servers. This happens because a takeover cannot update the mount
- * table, and `mount -a` then wrongly concludes that the fstab entry is not mounted. */
+ * the mount table lists different servers. This happens after a new daemon has taken over the
+ * mount, because it cannot update the mount table. `mount -a` then wrongly concludes that the fstab
+ * entry is not mounted. */
 bool remount_is_renamed_mount(const struct mountd_options *o);
 
 /* Performs a remount. argv is the command line from which o was parsed. Returns 0, or returns

@@ -33,14 +33,15 @@
 
 enum {
     RELEASE_MS = 5000,
-    /* The minimum time for one step of a takeover. With a shorter takeover_timeout, the guard would
-     * kill healthy successors on a busy host. */
+    /* The minimum deadline for each stage of a takeover. A new daemon is killed if it misses the
+     * deadline, so a shorter takeover_timeout= would kill healthy daemons on a busy host. */
     STEP_MS_MIN = 3000,
-    /* The trial connection gets at least this long, or the session timeout if that is shorter,
-     * because mount_timeout may be too short to get past one dead server. */
+    /* The minimum timeout for the test connection before a takeover, unless the session timeout is
+     * even shorter. mount_timeout= alone may be too short to skip one dead server and reach the
+     * next. */
     TRIAL_MS_MIN = 10000,
-    /* The longest wait for the old daemon to exit. The old guard kills that daemon if it is still
-     * running after 15 s. */
+    /* The longest wait for the old daemon to exit. The old daemon's guard process (guard.h) kills
+     * the daemon if it is still running after 15 s. */
     VACANCY_MS = 30000,
     LEAVING_MS = 10000, /* the longest time that a daemon needs to hand over and exit */
     VACANCY_CHECK_MS = 200,
@@ -230,8 +231,8 @@ static char *check_resources(void)
     return NULL;
 }
 
-/* Checks that the successor needs no file on the mount itself. During the takeover, no daemon would
- * serve the successor's own requests for such a file. */
+/* Checks that the new daemon needs no file on the mount that it is taking over. During the
+ * takeover, no daemon would serve requests for such a file. */
 static char *check_independence(const struct successor *s)
 {
     char *error = path_options_check(s->options, s->mountpoint, START_TAKEOVER);
@@ -263,8 +264,9 @@ static char *check_files(const struct successor *s)
     return NULL;
 }
 
-/* Checks that the new options can connect to the ensemble. An outage also prevents a takeover,
- * because the successor could neither resume the session nor read the cached values again. */
+/* Checks that the new daemon can connect to the ensemble with its options. The check also fails
+ * during an outage, because the new daemon could then neither resume the session nor read the
+ * cached values again. */
 static char *check_ensemble(const struct successor *s, int state_fd)
 {
     const struct mountd_options *o = s->options;
@@ -317,8 +319,9 @@ static char *check_host(const struct successor *s, int state_fd)
 }
 
 /* Runs all checks for taking over from a running daemon, and returns the reason for a refusal, or
- * NULL. The guard talks to one successor at a time, so this function disconnects from it during the
- * slow checks. It then reconnects, and updates *found and *fds. */
+ * NULL. The guard process, which keeps the mount open between daemons, accepts only one new daemon
+ * at a time. This function therefore disconnects from the guard during the slow checks. It then
+ * reconnects, and updates *found and *fds. */
 static char *check_running(const struct successor *s, enum holder_message *found,
                            struct holder_fds *fds)
 {
@@ -343,18 +346,18 @@ static char *check_running(const struct successor *s, enum holder_message *found
                             : fusefs_check_change(fds->fd[HOLDER_STATE], &s->options->fs);
 }
 
-/* Returns true if ZKFS_TAKEOVER=strict declares that a supervisor will restart a crashed daemon, so
- * that refusing a takeover preserves the mount. Without such a supervisor, a refusal would leave a
- * dead mount. */
+/* Returns true if a takeover was requested and ZKFS_TAKEOVER=strict is set. That setting declares
+ * that a supervisor will restart a crashed daemon, so the mount survives a refused takeover.
+ * Without such a supervisor, a refusal would leave a dead mount. */
 static bool is_strict(const struct successor *s)
 {
     const char *mode = getenv("ZKFS_TAKEOVER");
     return s->options->takeover && mode != NULL && strcmp(mode, "strict") == 0;
 }
 
-/* Runs the checks for a strict takeover of a mount whose daemon has exited. It checks only what
- * differs from the old daemon's options, so that a plain restart works without a reachable
- * server. */
+/* Runs the checks for taking over a mount whose daemon has exited, if ZKFS_TAKEOVER=strict is set.
+ * Returns the reason for a refusal, or NULL. Most checks run only if the options differ from the
+ * old daemon's, so that a plain restart works without a reachable server. */
 static char *check_vacant(const struct successor *s, enum fusefs_difference difference,
                           enum holder_message *found, struct holder_fds *fds)
 {
@@ -370,8 +373,9 @@ static char *check_vacant(const struct successor *s, enum fusefs_difference diff
 
 /* ---- taking over the mount ------------------------------------------------------------------- */
 
-/* Waits up to timeout_ms for fd to become readable, and returns true if it does. Meanwhile it keeps
- * extending the deadline after which the guard would kill this process. */
+/* Waits up to timeout_ms for fd to become readable, and returns true if it does. Meanwhile the
+ * function keeps extending the takeover's deadline, so that the guard process (guard.h) does not
+ * kill this process as hung. */
 static bool await_readable(const struct successor *s, int fd, int timeout_ms)
 {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
@@ -384,10 +388,10 @@ static bool await_readable(const struct successor *s, int fd, int timeout_ms)
     return true;
 }
 
-/* Handles the case in which the old guard was killed after it had been sent HOLDER_TAKE. Returns
- * true if the old daemon exits anyway, and this process is then the only holder of the mount's
- * descriptors. A daemon that stays has started a new guard, through which it may hand the mount to
- * a different successor. */
+/* Continues the takeover after the old daemon's guard process (guard.h) was killed following
+ * HOLDER_TAKE. Returns true if the old daemon exits anyway and no other guard holds the mount. The
+ * second check is needed because a daemon that survives its guard starts a new one, and may hand
+ * the mount to a different process. */
 static bool take_without_guard(const struct successor *s, struct holder_fds *fds, int daemon_fd)
 {
     close(fds->fd[HOLDER_LISTENER]);
@@ -425,10 +429,10 @@ static char *find_mount_unit(pid_t pid)
     return group;
 }
 
-/* Moves this process, its guard and its event helper into the systemd mount unit of the old daemon.
- * A successor starts in the control group of the process that launched it, such as an upgrade job,
- * and systemd would kill it together with that job. A successor that runs in the foreground stays
- * in its launcher's group. */
+/* Moves the new daemon and its two helper processes (s->guard and s->helper) into the systemd mount
+ * unit of the old daemon. The new daemon starts in the control group of its launcher, such as an
+ * upgrade job, and systemd would kill it together with that job. A daemon that runs in the
+ * foreground is not moved. */
 static void join_mount_unit(const struct successor *s, pid_t daemon)
 {
     char *group = daemon > 0 && !s->options->foreground ? find_mount_unit(daemon) : NULL;
@@ -453,8 +457,9 @@ static void join_mount_unit(const struct successor *s, pid_t daemon)
     free(group);
 }
 
-/* Requests the mount from the old guard, and waits until the old daemon has exited. Returns false
- * if the mount has ended or the daemon has not exited. */
+/* Requests the mount from the guard process, which keeps it open between daemons, and waits until
+ * the old daemon has exited. Returns false if the mount has ended or the old daemon has not
+ * exited. */
 static bool take(const struct successor *s, enum holder_message found, struct holder_fds *fds)
 {
     int connection = fds->fd[HOLDER_CONNECTION];
@@ -524,8 +529,8 @@ int successor_inherit(const struct successor *s, struct holder_fds *out)
         if (was_served || found == HOLDER_SERVED) {
             err = refuse(s, HOLDER_NONE, "its guard has ended, or does not answer", out);
         }
-        /* If no daemon was serving, the old guard has just stopped waiting for a successor, so the
-         * caller mounts anew. */
+        /* If no daemon was serving the mount, the guard process that kept it open has just given up
+         * waiting for a new daemon. Close the descriptors, so that the caller makes a new mount. */
         holder_close(out);
     }
     free(obstacle);

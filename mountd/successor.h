@@ -19,10 +19,13 @@ struct mountd_options;
 struct successor {
     const struct mountd_options *options;
     const char *mountpoint; /* absolute */
-    const char *ensemble;   /* see successor_name_ensemble */
-    struct guard *guard;    /* this process's own guard, which is not armed yet */
-    pid_t helper;           /* this process's event helper */
-    int signal_fd;          /* becomes readable when the user interrupts the takeover */
+    const char *ensemble;   /* identifies the mounted tree; see successor_name_ensemble */
+    /* The new daemon's own guard process, which will keep the mount open if the daemon exits. It
+     * does not hold the mount yet. */
+    struct guard *guard;
+    /* The process ID of the helper process that raises inotify events for the new daemon. */
+    pid_t helper;
+    int signal_fd; /* becomes readable when the user interrupts the takeover */
 };
 
 /* Returns a string that identifies the mounted tree across daemons: the connection string, or the
@@ -35,21 +38,22 @@ char *successor_name_ensemble(const struct mountd_options *o);
  * -EINTR or -EBUSY, and nothing has changed. */
 int successor_inherit(const struct successor *s, struct holder_fds *out);
 
-/* Begins a named step of the takeover in which a hang would block other successors. This process's
- * guard kills it unless it begins the next step, or starts to serve the mount, within
- * takeover_timeout plus extra_ms. */
+/* Begins a named stage of the takeover, and sets a deadline of takeover_timeout plus extra_ms. This
+ * process must begin the next stage, or start to serve the mount, before the deadline. Otherwise
+ * its guard process (guard.h) kills it, because a hung process would prevent other daemons from
+ * taking over the mount. */
 void successor_begin_step(const struct successor *s, const char *name, int extra_ms);
 
-/* Returns the extra time in milliseconds to pass to successor_begin_step for a step that reads the
- * whole saved state. */
+/* Returns the time in milliseconds to allow for reading the whole saved state in state_fd. Pass the
+ * result to successor_begin_step as extra_ms. */
 int successor_state_ms(int state_fd);
 
 /* Explains an error of fusefs_connect or fusefs_try_connection. The caller frees the text. */
 char *successor_describe_connect_error(const struct fusefs_options *o, int err, int timeout_ms,
                                        const char *trouble);
 
-/* Tells the old guard to exit, waits until it has closed its descriptors, and then closes the
- * descriptors in fds. */
+/* Tells the old daemon's guard process, which has kept the mount open, to exit. Waits until that
+ * process has closed its descriptors, and then closes the descriptors in fds. */
 void successor_release(struct holder_fds *fds);
 
 #endif
