@@ -24,7 +24,7 @@
 #include "ctl/ctl.h"
 #include "ctl/publish/directory.h"
 #include "ctl/publish/history.h"
-#include "ctl/publish/protect.h"
+#include "ctl/publish/file_access.h"
 #include "ctl/publish/store.h"
 #include "ctl/rollout.h"
 
@@ -210,7 +210,7 @@ static int find_places(struct publisher *p)
 static mode_t read_published_mode(const struct publisher *p)
 {
     struct protection found;
-    int err = protect_read(p->file.path, &found);
+    int err = file_access_read(p->file.path, &found);
     free(found.acl);
     return err ? 0 : found.mode & 0777;
 }

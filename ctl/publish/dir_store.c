@@ -16,7 +16,7 @@
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
-#include "ctl/publish/protect.h"
+#include "ctl/publish/file_access.h"
 #include "ctl/publish/store.h"
 
 /* A follower reads no more levels or entries than these. */
@@ -192,7 +192,7 @@ static void *read_some_acls(void *arg)
         struct dir_entry *e = reads->entries[i];
         struct protection found;
         char *real = xasprintf("%s%s", reads->top, e->path);
-        int err = protect_read(real, &found);
+        int err = file_access_read(real, &found);
         if (err) {
             reads->err = err;
         } else {

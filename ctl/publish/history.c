@@ -15,7 +15,7 @@
 #include "ctl/base/files.h"
 #include "ctl/base/say.h"
 #include "ctl/publish/dir_store.h"
-#include "ctl/publish/protect.h"
+#include "ctl/publish/file_access.h"
 #include "ctl/publish/store.h"
 
 static const char log_name[] = "log";
@@ -152,7 +152,7 @@ static int check_missing_parent(const struct history *h, const char *model)
     int err = 0;
     if (access(parent, F_OK) != 0) {
         err = report("check the protection of", parent,
-                     protect_find_stricter(model, h->file->existing, &stricter));
+                     file_access_find_stricter(model, h->file->existing, &stricter));
     }
     if (stricter) {
         say("%s is missing, and would be less protected than %s; create and restrict it first",
@@ -169,7 +169,7 @@ int history_read_last_protection(const struct history *h, const struct publish_r
 {
     char *copy = path_of_copy(h, round->recent[0].number);
     const char *path = access(copy, F_OK) != 0 && errno == ENOENT ? h->log : copy;
-    int err = protect_read(path, out);
+    int err = file_access_read(path, out);
     err = report("copy the ACL of", path, !err && protection_is_masked(out) ? -EACCES : err);
     if (!err) {
         err = check_missing_parent(h, path);
@@ -183,7 +183,7 @@ int history_read_last_protection(const struct history *h, const struct publish_r
 static int read_protection(struct history *h)
 {
     free(h->protection.acl);
-    int err = protect_read(h->file->path, &h->protection);
+    int err = file_access_read(h->file->path, &h->protection);
     if (err) {
         return report("read the ACL of", h->file->path, err == -ENOENT ? -ESTALE : err);
     }
@@ -194,7 +194,7 @@ static int read_protection(struct history *h)
         return -EACCES;
     }
     char *stricter;
-    err = protect_find_stricter(h->file->path, h->dir, &stricter);
+    err = file_access_find_stricter(h->file->path, h->dir, &stricter);
     if (stricter) {
         say("the history %s is less protected than %s; keep it in that directory, or give it the "
             "same ACL, owner and mode",
@@ -233,7 +233,7 @@ static int create_protected(const struct history *h, const char *path, const str
         return err;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    err = fd < 0 ? -errno : protect_like(fd, model);
+    err = fd < 0 ? -errno : file_access_set_like(fd, model);
     if (!err) {
         err = files_write_and_sync(fd, bytes);
     }

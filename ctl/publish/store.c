@@ -15,7 +15,7 @@
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
-#include "ctl/publish/protect.h"
+#include "ctl/publish/file_access.h"
 
 int store_read(const char *path, struct file_value *out)
 {
@@ -60,10 +60,10 @@ static int check_modes_are_stored(int fd)
     return fchmod(fd, S_IRUSR | S_IWUSR) == 0 ? 0 : -errno;
 }
 
-static int protect_new(int fd, const struct store_access *access)
+static int file_access_set_new(int fd, const struct store_access *access)
 {
     if (access->mode < 0) {
-        return access->before ? protect_as_before(fd, access->before) : apply_umask(fd);
+        return access->before ? file_access_set_as_before(fd, access->before) : apply_umask(fd);
     }
     int err = check_modes_are_stored(fd);
     if (err) {
@@ -74,12 +74,12 @@ static int protect_new(int fd, const struct store_access *access)
     }
     struct protection wanted = *access->before;
     wanted.mode = (mode_t)access->mode;
-    return protect_as_before(fd, &wanted);
+    return file_access_set_as_before(fd, &wanted);
 }
 
 static int fill_temporary(int fd, const struct buf *bytes, const struct store_access *access)
 {
-    int err = protect_new(fd, access);
+    int err = file_access_set_new(fd, access);
     return err ? err : files_write(fd, buf_head(bytes), buf_readable(bytes));
 }
 
@@ -159,7 +159,7 @@ static int create_in_place(const char *path, const struct buf *bytes,
     if (fd < 0) {
         return -errno;
     }
-    int err = access->mode < 0 ? 0 : protect_new(fd, access);
+    int err = access->mode < 0 ? 0 : file_access_set_new(fd, access);
     if (err) {
         unlink(path);
     } else {

@@ -12,7 +12,8 @@ enum { STORE_BYTES_MAX = 64 << 20 };
 
 /* How a new file is protected. Without either member, the umask decides its mode. */
 struct store_access {
-    const struct protection *before; /* of the deleted file, for protect_as_before; NULL: none */
+    const struct protection
+        *before; /* of the deleted file, for file_access_set_as_before; NULL: none */
     int mode;                        /* takes precedence over the mode in before; -1: none */
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "ctl/publish/protect.h"
+#include "ctl/publish/file_access.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -17,7 +17,7 @@ static const char acl_attribute[] = "user.zk.acl";
 static const char open_acl[] = "world:anyone:r\n";
 
 /* The ACL comes first, since reading it makes the mount learn a new mode. */
-int protect_read(const char *path, struct protection *out)
+int file_access_read(const char *path, struct protection *out)
 {
     struct stat st;
     *out = (struct protection){ .acl = xcalloc(1, XATTR_SIZE_MAX + 1) };
@@ -70,7 +70,7 @@ static int set_acl_of_read_only_file(int fd, const char *acl)
 }
 
 /* The ACL comes last, since it may deny the mount any further change. */
-int protect_like(int fd, const struct protection *model)
+int file_access_set_like(int fd, const struct protection *model)
 {
     int err = set_owner_and_mode(fd, model);
     if (err) {
@@ -80,12 +80,12 @@ int protect_like(int fd, const struct protection *model)
     return err == -EACCES ? set_acl_of_read_only_file(fd, model->acl) : err;
 }
 
-int protect_as_before(int fd, const struct protection *before)
+int file_access_set_as_before(int fd, const struct protection *before)
 {
     if (protection_is_open(before)) {
         return set_owner_and_mode(fd, before);
     }
-    return protect_like(fd, before);
+    return file_access_set_like(fd, before);
 }
 
 /* Whether something on the way to a copy is as strict as a limit. */
@@ -96,7 +96,7 @@ struct coverage {
 static int add_coverage(struct coverage *c, const char *path, const struct protection *limit)
 {
     struct protection p;
-    int err = protect_read(path, &p);
+    int err = file_access_read(path, &p);
     if (!err) {
         c->of_acl |= protection_acl_is_within(&p, limit);
         c->of_mode |= protection_mode_is_within(&p, limit, geteuid());
@@ -118,7 +118,7 @@ static int check_directory(const char *above, const char *file, const char *dir,
 {
     struct protection limit;
     struct coverage c = { 0 };
-    int err = protect_read(above, &limit);
+    int err = file_access_read(above, &limit);
     if (!err) {
         err = add_coverage(&c, file, &limit);
     }
@@ -134,7 +134,7 @@ static int check_directory(const char *above, const char *file, const char *dir,
     return err == -EACCES ? 0 : err;
 }
 
-int protect_find_stricter(const char *file, const char *dir, char **stricter)
+int file_access_find_stricter(const char *file, const char *dir, char **stricter)
 {
     int err = 0;
     char *above = files_parent(file);
