@@ -31,7 +31,7 @@ struct apply {
     int64_t started_ms;          /* of the follower, and presumably of its service */
     int64_t settled_ms;          /* for apply_settle */
     bool has_yielded;            /* --once has left the target to a follower */
-    int reloading, rejection;    /* descriptors of notice.h; negative: none */
+    int reloading, rejection;    /* descriptors of follower_flag.h; negative: none */
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o);

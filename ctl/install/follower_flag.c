@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "ctl/install/notice.h"
+#include "ctl/install/follower_flag.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,7 +35,7 @@ static bool has_other(int fd, const char *target, uint64_t subject)
            lock.l_len == 1;
 }
 
-int notice_post(const char *target, uint64_t subject)
+int follower_flag_set(const char *target, uint64_t subject)
 {
     struct flock lock = make_lock(target, subject, F_RDLCK);
     int fd = open_directory(target);
@@ -47,17 +47,17 @@ int notice_post(const char *target, uint64_t subject)
     return fd;
 }
 
-int notice_post_alone(const char *target, uint64_t subject)
+int follower_flag_set_alone(const char *target, uint64_t subject)
 {
-    int fd = notice_post(target, subject);
+    int fd = follower_flag_set(target, subject);
     if (has_other(fd, target, subject)) {
-        notice_withdraw(&fd);
+        follower_flag_clear(&fd);
         return -CTL_ELOCKED;
     }
     return fd;
 }
 
-void notice_withdraw(int *fd)
+void follower_flag_clear(int *fd)
 {
     if (*fd >= 0) {
         struct flock all = { .l_type = F_UNLCK };
@@ -67,7 +67,7 @@ void notice_withdraw(int *fd)
     *fd = -1;
 }
 
-bool notice_exists(const char *target, uint64_t subject)
+bool follower_flag_is_set(const char *target, uint64_t subject)
 {
     int fd = open_directory(target);
     bool exists = has_other(fd, target, subject);
