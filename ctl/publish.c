@@ -15,6 +15,7 @@
 
 #include "common/assert.h"
 #include "common/clock.h"
+#include "common/path_below.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/say.h"
@@ -157,8 +158,8 @@ static int check_history_place(const struct publisher *p)
     const char *dir = p->history_dir.znode;
     if (p->history_dir.device != p->file.device) {
         say("--history must be on the mount of %s", p->o->path);
-    } else if (place_is_below(p->file.znode, dir) || place_is_below(dir, p->file.znode) ||
-               (p->o->group && place_is_below(p->group_dir.znode, dir))) {
+    } else if (path_is_within(p->file.znode, dir) || path_is_within(dir, p->file.znode) ||
+               (p->o->group && path_is_within(p->group_dir.znode, dir))) {
         say("--history needs a directory of its own, without the file or the group");
     } else {
         return 0;
@@ -175,7 +176,7 @@ static int check_directory_place(const struct publisher *p)
         return CTL_EXIT_UNAVAILABLE;
     }
     if (p->o->group && p->group_dir.device == p->file.device &&
-        place_is_below(p->group_dir.znode, p->file.znode)) {
+        path_is_within(p->group_dir.znode, p->file.znode)) {
         say("--group must be outside the published directory");
         return CTL_EXIT_USAGE;
     }
@@ -267,11 +268,7 @@ static enum publish_event event_of(int err)
 /* Returns the event for the result of an operation, and prints its error. */
 static enum publish_event conclude(int err, const char *verb, const char *path)
 {
-    err = files_name_outage(path, err);
-    if (err && err != -ESTALE) {
-        say_cannot(verb, path, err);
-    }
-    return event_of(err);
+    return event_of(store_report(verb, path, err));
 }
 
 static enum publish_event blame_history(enum publish_event event)

@@ -23,22 +23,13 @@ void directory_fini(struct directory *d)
     dir_value_clear(&d->removed);
 }
 
-static int report(const char *verb, const char *path, int err)
-{
-    err = files_name_outage(path, err);
-    if (err && err != -ESTALE) {
-        say_cannot(verb, path, err);
-    }
-    return err;
-}
-
 /* ---- reading --------------------------------------------------------------------------------- */
 
 static int read_directory(const char *path, enum dir_store_scope scope, struct dir_value *out)
 {
     char *culprit;
     int err = dir_store_read(path, scope, out, &culprit);
-    err = report("read", culprit, err);
+    err = store_report("read", culprit, err);
     free(culprit);
     return err;
 }
@@ -53,7 +44,7 @@ int directory_read_input(const char *path, struct dir_value *entries, struct fil
         err = read_directory(path, DIR_STORE_VALUE, entries);
     }
     dir_value_encode(entries, out);
-    return err == -ESTALE ? report("read", path, -CTL_ECHANGING) : err;
+    return err == -ESTALE ? store_report("read", path, -CTL_ECHANGING) : err;
 }
 
 int directory_load(struct directory *d, struct file_value *out)
@@ -105,7 +96,7 @@ static bool is_complete(const struct dir_value *target)
 /* Reads the ACLs of these entries of the directory at path, and fails if one is masked. */
 static int read_acls(const char *path, struct dir_entry **entries, size_t count)
 {
-    int err = report("read the ACLs in", path, dir_store_read_acls(path, entries, count));
+    int err = store_report("read the ACLs in", path, dir_store_read_acls(path, entries, count));
     for (size_t i = 0; i < count && !err; i++) {
         if (protection_is_masked(&entries[i]->protection)) {
             say("cannot copy the ACL of %s%s: the server masks the digests, because this mount "
@@ -178,7 +169,7 @@ static int choose_from_history(const struct directory *d, const struct publish_r
             if (err == -EACCES || err == -ENOTDIR) {
                 err = 0; /* another publisher's copy can be private, and then shows as a file */
             } else {
-                err = err ? report("read", culprit, err) : choose_from(target, &copy, path);
+                err = err ? store_report("read", culprit, err) : choose_from(target, &copy, path);
             }
             free(culprit);
             free(path);
@@ -294,8 +285,8 @@ int directory_store(struct directory *d, const struct publish_round *round,
     }
     int err = choose_for_new(d, round, &d->current, &target);
     if (!err) {
-        err = report(d->current.count > 0 ? "write" : "create", d->place->path,
-                     dir_store_update(d->place->path, &d->current, &target));
+        err = store_report(d->current.count > 0 ? "write" : "create", d->place->path,
+                           dir_store_update(d->place->path, &d->current, &target));
     }
     dir_value_clear(&target);
     return err;
@@ -316,8 +307,8 @@ int directory_write_copy(const struct directory *d, const struct publish_round *
         err = choose_for_new(d, round, &live, &target);
     }
     if (!err) {
-        err = report("copy the value to", path,
-                     dir_store_update(path, &(struct dir_value){ 0 }, &target));
+        err = store_report("copy the value to", path,
+                           dir_store_update(path, &(struct dir_value){ 0 }, &target));
     }
     dir_value_clear(&live);
     dir_value_clear(&target);

@@ -9,6 +9,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/path_below.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/publish/place.h"
@@ -123,7 +124,7 @@ static int check_directory(const char *above, const char *file, const char *dir,
         err = add_coverage(&c, file, &limit);
     }
     char *at = xstrdup(dir);
-    while (!err && !(c.of_acl && c.of_mode) && !place_is_below(file, at) &&
+    while (!err && !(c.of_acl && c.of_mode) && !path_is_within(file, at) &&
            files_check_mount(at) != -EMEDIUMTYPE) {
         err = add_coverage(&c, at, &limit);
         at = ascend(at);
@@ -138,7 +139,7 @@ int file_access_find_stricter(const char *file, const char *dir, char **stricter
 {
     int err = 0;
     char *above = files_parent(file);
-    for (; !err && !place_is_below(dir, above); above = ascend(above)) {
+    for (; !err && !path_is_within(dir, above); above = ascend(above)) {
         bool is_covered;
         err = check_directory(above, file, dir, &is_covered);
         if (!err && !is_covered) {

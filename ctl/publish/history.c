@@ -35,15 +35,6 @@ void history_dir_fini(struct history *h)
     file_value_clear(&h->text);
 }
 
-static int report(const char *verb, const char *path, int err)
-{
-    err = files_name_outage(path, err);
-    if (err && err != -ESTALE) {
-        say_cannot(verb, path, err);
-    }
-    return err;
-}
-
 static char *path_of_copy(const struct history *h, int64_t number)
 {
     return xasprintf("%s/%" PRId64, h->dir, number);
@@ -70,7 +61,7 @@ static int check_empty(const struct history *h)
     struct dirent **names = NULL;
     int count = scandir(h->dir, &names, is_beside_log, NULL);
     if (count < 0) {
-        return report("list", h->dir, -errno);
+        return store_report("list", h->dir, -errno);
     }
     free_names(names, count);
     if (count > 0) {
@@ -123,7 +114,7 @@ static int read_copy(const struct history *h, int64_t number, struct publish_cop
     char *path = path_of_copy(h, number);
     out->number = number;
     int err = h->directory ? read_directory_copy(path, &out->value) : store_read(path, &out->value);
-    err = err == -EACCES ? 0 : report("read", path, err);
+    err = err == -EACCES ? 0 : store_report("read", path, err);
     free(path);
     return err;
 }
@@ -131,7 +122,7 @@ static int read_copy(const struct history *h, int64_t number, struct publish_cop
 int history_load(struct history *h, int lock, struct publish_round *round)
 {
     h->lock = lock;
-    int err = report("read", h->log, store_read(h->log, &h->text));
+    int err = store_report("read", h->log, store_read(h->log, &h->text));
     if (!err) {
         err = parse_log(h, &round->log);
     }
@@ -151,8 +142,8 @@ static int check_missing_parent(const struct history *h, const char *model)
     char *stricter = NULL;
     int err = 0;
     if (access(parent, F_OK) != 0) {
-        err = report("check the protection of", parent,
-                     file_access_find_stricter(model, h->file->existing, &stricter));
+        err = store_report("check the protection of", parent,
+                           file_access_find_stricter(model, h->file->existing, &stricter));
     }
     if (stricter) {
         say("%s is missing, and would be less protected than %s; create and restrict it first",
@@ -170,7 +161,7 @@ int history_read_last_protection(const struct history *h, const struct publish_r
     char *copy = path_of_copy(h, round->recent[0].number);
     const char *path = access(copy, F_OK) != 0 && errno == ENOENT ? h->log : copy;
     int err = file_access_read(path, out);
-    err = report("copy the ACL of", path, !err && protection_is_masked(out) ? -EACCES : err);
+    err = store_report("copy the ACL of", path, !err && protection_is_masked(out) ? -EACCES : err);
     if (!err) {
         err = check_missing_parent(h, path);
     }
@@ -185,7 +176,7 @@ static int read_protection(struct history *h)
     free(h->protection.acl);
     int err = file_access_read(h->file->path, &h->protection);
     if (err) {
-        return report("read the ACL of", h->file->path, err == -ENOENT ? -ESTALE : err);
+        return store_report("read the ACL of", h->file->path, err == -ENOENT ? -ESTALE : err);
     }
     if (protection_is_masked(&h->protection)) {
         say("cannot copy the ACL of %s to its history: the server masks the digests, because this "
@@ -202,7 +193,7 @@ static int read_protection(struct history *h)
         free(stricter);
         return -EACCES;
     }
-    return report("check the protection of", h->dir, err);
+    return store_report("check the protection of", h->dir, err);
 }
 
 /* Removes the log or a copy, which may be a directory. */
@@ -251,7 +242,7 @@ static int create_log(struct history *h, const struct history_log *log)
         writable.mode &= ~(mode_t)0111;
     }
     history_log_format(&(struct history_log){ .header = log->header }, &h->text.bytes);
-    return report("create", h->log, create_protected(h, h->log, &h->text.bytes, &writable));
+    return store_report("create", h->log, create_protected(h, h->log, &h->text.bytes, &writable));
 }
 
 static int write_copy(const struct history *h, const struct publish_round *round,
@@ -260,11 +251,11 @@ static int write_copy(const struct history *h, const struct publish_round *round
     char *path = path_of_copy(h, copy->number);
     int err;
     if (h->directory) {
-        err = access(path, F_OK) == 0 ? report("replace", path, remove_unlisted(h, path)) : 0;
+        err = access(path, F_OK) == 0 ? store_report("replace", path, remove_unlisted(h, path)) : 0;
         err = err ? err : directory_write_copy(h->directory, round, &copy->value, path);
     } else {
-        err = report("copy the value to", path,
-                     create_protected(h, path, &copy->value.bytes, &h->protection));
+        err = store_report("copy the value to", path,
+                           create_protected(h, path, &copy->value.bytes, &h->protection));
     }
     free(path);
     return err;
@@ -282,7 +273,7 @@ static int write_log(struct history *h, const struct history_log *log)
         file_value_copy(&h->text, &text);
     }
     file_value_clear(&text);
-    return report("write", h->log, err);
+    return store_report("write", h->log, err);
 }
 
 /* A failure only delays a deletion until the next save. */
@@ -296,7 +287,7 @@ static void delete_expired(const struct history *h, const struct history_log *lo
             char *path = path_of_copy(h, number);
             int err = remove_file(path);
             if (err && err != -ENOENT) {
-                report("delete the old value", path, err);
+                store_report("delete the old value", path, err);
             }
             free(path);
         }

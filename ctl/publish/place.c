@@ -122,12 +122,6 @@ void place_fini(struct place *p)
     free(p->znode);
 }
 
-bool place_is_below(const char *path, const char *dir)
-{
-    size_t len = strlen(dir);
-    return len == 1 || (strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0'));
-}
-
 void place_remove_new_directories(const struct place *p)
 {
     if (!p->path) {

@@ -20,8 +20,6 @@ int place_sync(const char *path);
 /* Resolves an absolute path. A dangling link gives -ENOENT. */
 int place_init(struct place *p, const char *path);
 void place_fini(struct place *p);
-/* Whether the absolute path is dir, or lies below it. */
-bool place_is_below(const char *path, const char *dir);
 /* Removes the empty directories of the path that place_init did not find. */
 void place_remove_new_directories(const struct place *p);
 

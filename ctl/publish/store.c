@@ -14,6 +14,7 @@
 
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/say.h"
 #include "ctl/base/program.h"
 #include "ctl/publish/file_access.h"
 
@@ -265,4 +266,13 @@ bool store_is_outage(int err)
     default:
         return false;
     }
+}
+
+int store_report(const char *verb, const char *path, int err)
+{
+    err = files_name_outage(path, err);
+    if (err && err != -ESTALE) {
+        say_cannot(verb, path, err);
+    }
+    return err;
 }

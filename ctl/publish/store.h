@@ -33,4 +33,9 @@ int store_replace(const char *path, const struct file_value *expected, const str
 /* Whether a change that failed with this error may have been applied, or may succeed when the mount has a server again. */
 bool store_is_outage(int err);
 
+/* Prints "cannot VERB PATH" with the cause, unless err is 0 or -ESTALE. That errno means a conflict
+ * with another writer, after which the caller tries again. Returns err as files_name_outage has
+ * translated it. */
+int store_report(const char *verb, const char *path, int err);
+
 #endif
