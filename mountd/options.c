@@ -297,9 +297,9 @@ void mountd_options_help(void)
                "`man zkfs` has examples. The documentation is in\n%s.\n"
                "\nexamples:\n"
                "  # Try zkfs on a private server.\n"
-               "  mkdir zk && zkfs --embedded zk\n"
+               "  $ mkdir zk && zkfs --embedded zk\n"
                "  # Let all local users read the subtree /app of an ensemble.\n"
-               "  zkfs zk1,zk2,zk3/app /mnt/zk -o ro,allow_other\n",
+               "  $ zkfs zk1,zk2,zk3/app /mnt/zk -o ro,allow_other\n",
                docs);
     free(docs);
     fwrite(text.data, 1, text.len, stdout);
