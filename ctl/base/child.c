@@ -20,7 +20,8 @@
 static struct list children = { &children, &children };
 static pid_t home_group = -1;
 
-/* When the parent dies, the kernel closes one end first, which signals the owner of the other. */
+/* Makes the kernel kill this process group when the parent dies. The kernel then closes one end of
+ * the pipe first, which sends SIGKILL to the owner of the other end. */
 static void arm_tripwire(const struct child *c)
 {
     for (int i = 0; i < 2; i++) {
@@ -59,7 +60,7 @@ int child_fork(struct child *c, bool outlives_parent)
         close_tripwire(c);
         return err;
     }
-    setpgid(c->pid, 0); /* in both processes, since either may run first */
+    setpgid(c->pid, 0); /* both parent and child call this, since either may run first */
     if (c->pid > 0) {
         list_push_back(&children, &c->link);
         return 1;
@@ -86,7 +87,8 @@ pid_t child_home_group(void)
     return home_group;
 }
 
-/* kill takes -1 for all processes, and a group of an outer PID namespace has no id here. */
+/* Group ids below 2 are skipped: kill would treat -1 as all processes, and a group in an outer PID
+ * namespace has the id 0 here. */
 void child_signal_home(int number)
 {
     if (home_group > 1) {

@@ -3,8 +3,9 @@
 #define CTL_BASE_CHILD_H
 
 /*
- * Child processes. Each leads its own process group, which the kernel kills if the parent dies before child_release.
- * command.h supervises those that run a user's program.
+ * Starts, signals and reaps child processes. Each child leads its own process group, and the kernel
+ * kills that group if the parent dies before it calls child_release. Children that run a user's
+ * program are supervised through command.h.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,26 +19,30 @@ struct child {
     struct list link;
     pid_t pid;
     int status;      /* like a shell's $?, or CHILD_RUNNING */
-    int tripwire[2]; /* a pipe whose closing sends SIGKILL to the group; -1: none */
-    int died_of;     /* a signal; 0: none */
-    int stopped_by;  /* the signal of the last stop; the owner clears this */
+    int tripwire[2]; /* a pipe that sends SIGKILL to the child's group when it closes, or -1 */
+    int died_of;     /* the signal that killed the child, or 0 */
+    int stopped_by;  /* the signal that last stopped the child; the caller resets this field */
 };
 
-/* Forks: 0 in the child, which starts as signals_fork describes, 1 in the parent, or -errno. With outlives_parent the child is
- * not killed when the parent dies. */
+/* Forks a child. Returns 0 in the child, 1 in the parent, or -errno. The child starts with the
+ * signal state that signals_fork describes. If outlives_parent is true, the child is not killed
+ * when the parent dies. */
 int child_fork(struct child *c, bool outlives_parent);
 
-/* Forks a process that stays in the caller's group and is not waited for. Returns as signals_fork does. */
+/* Forks a process that stays in the caller's process group and is not waited for. Returns the
+ * result of fork(2). */
 pid_t child_fork_helper(void);
 
-/* The process group of the first zkfsctl process, which a calling script or a pipeline shares. Known after the first child_fork. */
+/* Returns the process group of the original zkfsctl process, which a calling script or a pipeline
+ * may share. The result is valid only after the first call of child_fork. */
 pid_t child_home_group(void);
 void child_signal_home(int number);
 
-/* Whether child_fork has started the process, and child_release has not followed. */
+/* Returns true if child_fork started this process and child_release has not been called for it. */
 bool child_is_known(pid_t pid);
 
-/* Collects all children that have ended, orphans included, and sets their status. */
+/* Reaps all children that have exited, including adopted orphans, and updates their struct
+ * child. */
 void child_reap(void);
 
 /* Waits until the child has ended, or until the deadline. Returns false at the deadline. */
@@ -46,10 +51,11 @@ bool child_wait(struct child *c, int64_t deadline_ms);
 /* Signals the child's process group. */
 void child_signal(const struct child *c, int number);
 
-/* Forgets the child. Processes that it left behind keep running. */
+/* Stops tracking the child. Any processes that the child left behind keep running. */
 void child_release(struct child *c);
 
-/* Returns 0 if the program can be executed. Otherwise prints the cause, and returns the exit status to use. */
+/* Returns 0 if the program can be executed. Otherwise prints the cause, and returns the exit status
+ * to use. */
 int child_check_program(const char *program);
 
 #endif

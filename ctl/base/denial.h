@@ -3,12 +3,14 @@
 #define CTL_BASE_DENIAL_H
 
 /*
- * Explains a refusal on a mount. EACCES has two causes there, the znode's ACL and the mode bits. ENOTDIR can be a denial too,
- * because a znode that the mount may not read is shown as a file.
+ * Explains to the user why access to a path on a zkfs mount was denied. EACCES can come from the
+ * znode's ACL or from the mode bits. ENOTDIR can also mean a denial, because the mount shows a
+ * znode that it may not read as a file.
  */
 
-/* Returns why access to the absolute path has failed with -EACCES or -ENOTDIR, for the caller to free. Returns NULL, without a
- * call on the mount, for another error; and NULL if the path is on no mount or was not denied. */
+/* Returns a message that explains why access to the absolute path failed with -EACCES or -ENOTDIR.
+ * The caller frees the message. Returns NULL if the path is not on a zkfs mount or was not denied.
+ * For any other error, returns NULL without accessing the mount. */
 char *denial_describe(const char *path, int err);
 
 #endif

@@ -27,7 +27,7 @@ enum {
 
 struct watch {
     int wd;
-    uint64_t name; /* hash of the entry that matters; 0: all */
+    uint64_t name; /* the hash of the only entry name to watch, or 0 for all entries */
 };
 
 static uint64_t hash_name(const char *name)
@@ -95,7 +95,7 @@ static int compare_watches(const void *a, const void *b)
 
 void monitor_end(struct monitor *m)
 {
-    buf_reserve(&m->watches, 0); /* qsort takes no NULL */
+    buf_reserve(&m->watches, 0); /* qsort must not be given NULL */
     void *current = m->watches.data;
     size_t count = count_watches(&m->watches);
     qsort(current, count, sizeof(struct watch), compare_watches);
@@ -135,8 +135,10 @@ int monitor_check_mount(struct monitor *m, const char *path, dev_t device)
     return err;
 }
 
-/* Appends name to real. For a symbolic link, real stays and target gets the link's text; otherwise target is empty. A local
- * directory is watched only for a link, so that a busy /tmp wakes nobody. */
+/* Resolves one path component by appending `name` to `real`, and leaves `target` empty. If the
+ * component is a symbolic link, `real` is unchanged and `target` receives the link's text. A local
+ * directory is watched only if the component is a link, so that a busy /tmp does not wake the
+ * process. */
 static int descend(struct monitor *m, char *real, const char *name, char target[PATH_MAX])
 {
     char next[PATH_MAX];
@@ -237,7 +239,9 @@ static bool read_events(const struct monitor *m)
     return has_relevant;
 }
 
-/* Without a known device, the paths may be unresolved, or any mount may bring the source. */
+/* Rereads the mount table, and returns true if a mount on a watched path has changed. If no zkfs
+ * device is known yet, every change counts, because the paths may be unresolved and any new mount
+ * may provide them. */
 static bool has_relevant_mount_changed(struct monitor *m)
 {
     char *before = m->table;
@@ -248,16 +252,18 @@ static bool has_relevant_mount_changed(struct monitor *m)
     return has_changed;
 }
 
-/* fds: the inotify descriptor and the mount table, after a poll. Returns whether there is reason to look again. */
+/* Handles the results of a poll on the inotify descriptor (fds[0]) and the mount table (fds[1]).
+ * Returns true if the caller should read its files again. */
 static bool take_events(struct monitor *m, const struct pollfd fds[2])
 {
     bool is_due = clock_boot_ms() >= m->again_ms;
     bool has_event = fds[0].revents && read_events(m);
-    /* A mount that was replaced can have got the same numbers. Its watches have then raised IN_UNMOUNT. */
+    /* A replacement mount can have the same ids as the old mount, so that the table seems
+     * unchanged. In that case the old watches have raised IN_UNMOUNT. */
     bool has_moved = fds[1].revents && (has_relevant_mount_changed(m) || has_event);
     if (has_moved) {
         m->device = 0;
-        /* A mount is listed before it raises events. */
+        /* A new mount appears in the table before it can raise events, so check again shortly. */
         monitor_look_again(m);
     } else if (is_due) {
         m->again_ms = CTL_NEVER;
@@ -270,7 +276,7 @@ void monitor_begin(struct monitor *m)
     struct pollfd fds[] = { { .fd = m->inotify, .events = POLLIN },
                             { .fd = m->mounts, .events = POLLPRI } };
     if (poll(fds, 2, 0) > 0) {
-        take_events(m, fds); /* the look that begins covers them */
+        take_events(m, fds); /* discard old events, since the caller is about to read everything */
     }
     buf_fini(&m->stale);
     m->stale = m->watches;

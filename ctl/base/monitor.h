@@ -3,8 +3,10 @@
 #define CTL_BASE_MONITOR_H
 
 /*
- * Waits for a change of what was last read. A reader brackets each look with monitor_begin and monitor_end, and adds each watch
- * before it reads what the watch covers. Events only say "look again", so a lost or repeated one cannot mislead.
+ * Waits, with inotify, until files that the caller has read change. The caller puts each round of
+ * reads between monitor_begin and monitor_end, and adds each watch before it reads the watched
+ * file. An event only prompts the caller to read everything again, so the caller does not depend on
+ * the number or the details of the events.
  */
 #include <limits.h>
 #include <stdbool.h>
@@ -15,14 +17,15 @@
 
 struct monitor {
     int inotify;
-    int mounts;         /* /proc/self/mountinfo; -1: unavailable */
+    int mounts;         /* the descriptor of /proc/self/mountinfo, or -1 if unavailable */
     struct buf watches; /* array of struct watch */
-    struct buf stale;   /* the previous look's watches, between monitor_begin and monitor_end */
-    /* The paths of the last look, each with its NUL. A final slash includes the subtree. */
+    struct buf stale;   /* the old watches, kept from monitor_begin until monitor_end */
+    /* The paths used since the last monitor_begin, each terminated by a NUL. A path that ends in a
+     * slash includes its subtree. */
     struct buf paths;
-    char *table;  /* the last text read from mounts; NULL: unknown */
-    dev_t device; /* of a zkfs mount, as checked since the mounts last changed; 0: none */
-    int64_t again_ms; /* when to look once more without an event */
+    char *table;  /* the last contents of /proc/self/mountinfo, or NULL if unknown */
+    dev_t device; /* a device verified as a zkfs mount since the mount table last changed, or 0 */
+    int64_t again_ms; /* when monitor_wait returns true even without an event */
 };
 
 int monitor_init(struct monitor *m);
@@ -30,23 +33,30 @@ void monitor_fini(struct monitor *m);
 void monitor_begin(struct monitor *m);
 void monitor_end(struct monitor *m);
 
-/* Watches a file's contents, or a directory's entries and their contents. With a name, watches only that entry's existence. */
+/* Watches a file's contents, or a directory's entries and their contents. If `name` is not NULL,
+ * watches only whether the directory has an entry of that name. */
 int monitor_add(struct monitor *m, const char *path, const char *name);
 
-/* Also watches the mounts above and below the place that a local path with links leads to. */
+/* Resolves the symbolic links in a local path, and also watches for changes of the mounts above and
+ * below the resolved path. */
 void monitor_add_mounts(struct monitor *m, const char *path);
 
-/* Makes monitor_wait report a reason to look again within CTL_RETRY_MS, for a change that will raise no event. */
+/* Makes monitor_wait return true within CTL_RETRY_MS. Use this when a change is expected that will
+ * raise no event. */
 void monitor_look_again(struct monitor *m);
 
-/* files_check_mount for an existing path on this device. The monitor caches a success, which saves requests to the daemon. */
+/* Calls files_check_mount for an existing path on the given device. The monitor caches a success,
+ * which saves requests to the daemon. */
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device);
 
-/* realpath of an absolute path, which also watches each name on the way, the missing one included, and then the result. */
+/* Resolves an absolute path like realpath. It also watches the components on the way, including one
+ * that is missing, and finally the resolved path. */
 int monitor_resolve(struct monitor *m, const char *path, char real[PATH_MAX]);
 
-/* Waits for an event, a change of a mount on a watched path, an error on held (-1: none), a signal or the deadline. Returns whether there is
- * reason to look again, other than the last two. */
+/* Waits until a watched file changes, a mount on a watched path changes, or the descriptor `held`
+ * (which may be -1) reports an error. Returns true in these cases, and the caller should then read
+ * its files again. A signal or the deadline also ends the wait, but does not make the result
+ * true. */
 bool monitor_wait(struct monitor *m, int held, int64_t deadline_ms);
 
 #endif

@@ -16,7 +16,8 @@
 
 static uint64_t last_hash;
 
-/* zkfsctl also prints from background process groups, which `stty tostop` would stop. */
+/* Writes the line with SIGTTOU blocked. zkfsctl also prints from background process groups, which
+ * `stty tostop` would otherwise stop. */
 static void print_line(const struct buf *line)
 {
     sigset_t ttou;
@@ -44,7 +45,7 @@ void say(const char *format, ...)
     free(text);
 }
 
-/* Prints the text, except as a repetition of the last message. */
+/* Prints the text unless it repeats the previous message, and frees it. */
 static void say_once(char *take_text)
 {
     if (words_hash(WORDS_HASH_START, take_text, strlen(take_text)) != last_hash) {

@@ -26,10 +26,10 @@ enum { INTERRUPT_EVERY_MS = 100, BRIEF_STOP_MS = 200 };
 static const int suspending[] = { SIGTSTP, SIGTTIN, SIGTTOU };
 enum { SUSPENDING = sizeof(suspending) / sizeof(suspending[0]) };
 
-/* The handler alone writes received, so no real-time signal is lost. */
+/* Counts each signal. Only the handler writes these counters, so no real-time signal is lost. */
 static volatile sig_atomic_t received[SIGNALS_END];
 static sig_atomic_t taken[SIGNALS_END];
-static struct sigaction inherited[NSIG]; /* of the caught signals */
+static struct sigaction inherited[NSIG]; /* the previous action of each caught signal */
 static sigset_t caught;
 static volatile sig_atomic_t stop_signal;
 static volatile sig_atomic_t stops_at_hangup;
@@ -37,10 +37,10 @@ static volatile sig_atomic_t is_hangup_reload;
 static volatile sig_atomic_t has_keyboard_interrupt;
 static volatile sig_atomic_t is_in_flock;
 static int deferrals;
-static int64_t limit_ms = CTL_NEVER; /* of signals_limit_calls */
+static int64_t limit_ms = CTL_NEVER; /* the deadline given to signals_limit_calls */
 static int wake[2] = { -1, -1 };
 
-/* ---- the handler ------------------------------------------------------------------------------------------------------- */
+/* ---- the handler ----------------------------------------------------------------------------- */
 
 static bool is_suspending(int number)
 {
@@ -53,14 +53,15 @@ static bool is_stopping(int number)
            (stops_at_hangup && ((number == SIGHUP && !is_hangup_reload) || number == SIGQUIT));
 }
 
-/* Whether the kernel raises the signal for a fault or a limit of this process. */
+/* Returns true if the kernel raises this signal when the process faults or exceeds a limit. */
 static bool is_fault(int number)
 {
     return number == SIGSEGV || number == SIGBUS || number == SIGFPE || number == SIGILL ||
            number == SIGTRAP || number == SIGSYS || number == SIGXCPU;
 }
 
-/* Returns what signals_take is to see, or 0 for a signal that this process has caused by a timer, a write or a child's end. */
+/* Returns the number under which signals_take should see the signal. Returns 0 for a signal that
+ * this process caused itself, through a timer, a write or the exit of a child. */
 static int classify(int number, const siginfo_t *info)
 {
     siginfo_t child;
@@ -78,7 +79,8 @@ static int classify(int number, const siginfo_t *info)
     return is_own || is_from_child ? SIGNALS_TERMINAL_ASKED : number;
 }
 
-/* A terminal and a parent such as timeout both deliver one ^C. */
+/* Returns true if the signal duplicates a SIGINT or SIGTERM that has just arrived. One ^C can be
+ * delivered twice: by the terminal, and by a parent such as timeout(1). */
 static bool is_echo_of_stop(int number)
 {
     static int64_t stopped_ms;
@@ -108,7 +110,7 @@ static void on_signal(int number, siginfo_t *info, void *context)
         stop_signal = number;
     }
     if (is_in_flock && (stop_signal || is_suspending(number))) {
-        alarm(1); /* the signal may have come just before the call */
+        alarm(1); /* the signal may have arrived just before flock began to wait */
     }
     (void)!write(wake[1], "", 1);
     errno = saved_errno;
@@ -155,7 +157,8 @@ void signals_init(bool catches_all)
     set_handler(SIGTERM, 0);
     set_handler(SIGALRM, 0);
     if (catches_all) {
-        catch_unless_ignored(SIGPIPE, 0); /* servers rely on systemd ignoring SIGPIPE */
+        /* If systemd ignores SIGPIPE, the supervised server must inherit that. */
+        catch_unless_ignored(SIGPIPE, 0);
     } else {
         set_handler(SIGPIPE, 0);
     }
@@ -194,7 +197,7 @@ pid_t signals_fork(void)
     return 0;
 }
 
-/* ---- what was received ------------------------------------------------------------------------------------------------- */
+/* ---- received signals ------------------------------------------------------------------------ */
 
 static bool take(int number)
 {
@@ -206,7 +209,9 @@ static bool take(int number)
     return true;
 }
 
-/* sudo passes the terminal on only when its own child stops of SIGTTIN. A holder must not stay stopped, so a timer sends SIGCONT. */
+/* Stops this process briefly with SIGTTIN, because sudo hands over the terminal only when its own
+ * child stops with that signal. A process that holds a lock must not stay stopped, so a timer sends
+ * SIGCONT. */
 static void stop_briefly(void)
 {
     timer_t timer;
@@ -288,13 +293,14 @@ void signals_die_of_interrupt(int status)
     }
 }
 
-/* ---- job control ------------------------------------------------------------------------------------------------------- */
+/* ---- job control ----------------------------------------------------------------------------- */
 
 void signals_defer_suspension(void)
 {
     deferrals++;
     for (int i = 0; i < SUSPENDING; i++) {
-        catch_unless_ignored(suspending[i], 0); /* they must interrupt flock */
+        /* No SA_RESTART, since these signals must interrupt flock. */
+        catch_unless_ignored(suspending[i], 0);
     }
 }
 
@@ -327,7 +333,7 @@ void signals_suspend(pid_t whom)
     catch_unless_ignored(SIGTSTP, 0);
 }
 
-/* ---- waiting ----------------------------------------------------------------------------------------------------------- */
+/* ---- waiting --------------------------------------------------------------------------------- */
 
 int64_t signals_after(int64_t duration_ms)
 {
@@ -363,7 +369,8 @@ bool signals_sleep(int64_t deadline_ms)
     return !stop_signal;
 }
 
-/* The timer repeats, since its signal may come just before a call. */
+/* Arranges for SIGALRM at the deadline. The timer then repeats, because one signal could arrive
+ * just before the call that it should interrupt. */
 static void set_timer(int64_t deadline_ms)
 {
     struct itimerval timer = { 0 };
@@ -382,7 +389,8 @@ void signals_limit_calls(int64_t deadline_ms)
     set_timer(deadline_ms);
 }
 
-/* Any signal costs a waiter its place in the queue, so signals that would not end the wait are blocked. */
+/* Calls flock once, with a deadline. An interrupted flock loses its position in the lock's queue,
+ * so signals that should not end the wait are blocked. */
 static int flock_until(int fd, int operation, int64_t deadline_ms)
 {
     sigset_t blocked;

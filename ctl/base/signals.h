@@ -2,77 +2,96 @@
 #ifndef CTL_BASE_SIGNALS_H
 #define CTL_BASE_SIGNALS_H
 
-/* Signals as flags, and the two ways to wait that they interrupt: poll and flock. */
+/* Records received signals so that the main code can handle them later. Also provides versions of
+ * poll and flock that these signals interrupt. */
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { SIGNALS_SAME_STOP_MS = 200 }; /* stop signals this close count as one */
+/* A SIGTERM or SIGINT that is repeated within this time counts only once. */
+enum { SIGNALS_SAME_STOP_MS = 200 };
 
 enum { SIGNALS_POLL_MAX = 7 };
 
-/* The signals of job control have these numbers if the terminal has sent them. From a process they are requests to a server. */
+/* Pseudo signal numbers for job control signals that come from the terminal or from zkfsctl itself.
+ * If another process sends such a signal, it keeps its real number, because it is meant as a
+ * request to the supervised server. */
 enum {
     SIGNALS_SUSPEND_KEY = NSIG, /* SIGTSTP */
     SIGNALS_TERMINAL_NEEDED,    /* SIGTTIN or SIGTTOU */
-    SIGNALS_TERMINAL_ASKED, /* the same signals, sent by zkfsctl for its command; signals_take handles them itself */
+    /* A job control signal that zkfsctl sent because its command needs the terminal; signals_take
+     * handles it internally. */
+    SIGNALS_TERMINAL_ASKED,
     SIGNALS_END,
 };
 
-/* Installs the handlers and unblocks all signals. A signal that the parent ignores stays ignored, as nohup expects. With
- * catches_all, the process catches every signal that can be passed on to a command, except those of signals_defer_suspension. */
+/* Installs the signal handlers and unblocks all signals. A signal that the parent ignores normally
+ * stays ignored, as nohup expects. If catches_all is true, the process catches every signal that
+ * can be forwarded to a command, except SIGTSTP, SIGTTIN and SIGTTOU. */
 void signals_init(bool catches_all);
 
-/* Between these calls, which nest, signals_take returns SIGTSTP, SIGTTIN and SIGTTOU, and they do not stop the process. */
+/* From signals_defer_suspension until signals_allow_suspension, SIGTSTP, SIGTTIN and SIGTTOU do not
+ * stop the process, and signals_take returns them instead. The calls may be nested. */
 void signals_defer_suspension(void);
 void signals_allow_suspension(void);
 
-/* Sends SIGTSTP to this process, or with whom 0 to its group, and returns when this process is continued. */
+/* Sends SIGTSTP to `whom`, which is this process's pid, or 0 for its whole group. Returns when this
+ * process is continued. */
 void signals_suspend(pid_t whom);
 
-/* Forks. The child starts with default handlers and all signals blocked, until it calls signals_init or signals_unblock. */
+/* Forks. The child starts with default handlers and all signals blocked, until it calls
+ * signals_init or signals_unblock. */
 pid_t signals_fork(void);
 void signals_unblock(void);
 
-/* Returns and clears a received signal that a command should get, or 0. */
+/* Returns a received signal that should be forwarded to a command, and clears it. Returns 0 if no
+ * such signal is pending. */
 int signals_take(void);
 
-/* Makes signals_take return the number in a child. */
+/* Sends a signal to a child process, so that signals_take returns `number` in the child. */
 void signals_forward(pid_t child, int number);
-/* Clears all received signals, before a command starts. */
+/* Discards all pending signals. Callers do this before they start a command. */
 void signals_discard(void);
 
-/* The first stop signal that was received, or 0. The value is never cleared. SIGTERM and SIGINT are stop signals. */
+/* Returns the first signal that requested zkfsctl to exit (normally SIGTERM or SIGINT), or 0. The
+ * value is never cleared. */
 int signals_stop(void);
 
-/* Whether SIGHUP and SIGQUIT are stop signals too, as during a wait. */
+/* Sets whether SIGHUP and SIGQUIT request an exit just as SIGTERM does. Callers enable this while
+ * they wait. */
 void signals_stop_at_hangup(bool stops);
-/* From now on SIGHUP is never a stop signal. */
+/* Ensures that SIGHUP never counts as a request to exit from now on. */
 void signals_take_hangup_for_reload(void);
 
-/* Sends the caller's process group the signal (0: none) that the keyboard sent while a command had the terminal. */
+/* Sends a signal to the caller's process group, which missed it because a command owned the
+ * terminal when the user pressed the key. Does nothing if `number` is 0. */
 void signals_share_keyboard(int number);
 
-/* Dies of SIGINT if the exit status stands for SIGINT, or if a calling script got ^C too: bash goes on after a normal exit. */
+/* Kills this process with SIGINT if the exit status stands for SIGINT, or if a calling script also
+ * received ^C. After a normal exit, bash would continue the script. */
 void signals_die_of_interrupt(int status);
 
-/* Waits for at most SIGNALS_POLL_MAX descriptors, a signal or the deadline. A signal since the last call ends the wait at once. */
+/* Polls at most SIGNALS_POLL_MAX descriptors until one is ready, a signal arrives or the deadline
+ * passes. Returns at once if a signal has arrived since the previous call. */
 void signals_poll(struct pollfd *fds, int count, int64_t deadline_ms);
 
-/* Sleeps until the deadline. False: a stop signal was received. */
+/* Sleeps until the deadline. Returns false if a signal has requested zkfsctl to exit. */
 bool signals_sleep(int64_t deadline_ms);
 
-/* From the deadline on (CTL_NEVER: not at all), makes calls that block fail with EINTR. A mount ends a call that has waited
- * for a second, unless the call has sent a change. Works before signals_init too. */
+/* Makes blocking calls fail with EINTR once the deadline has passed. CTL_NEVER removes the limit. A
+ * mount interrupts a call only after it has waited for a second, and not if the call has already
+ * sent a write. This function also works before signals_init. */
 void signals_limit_calls(int64_t deadline_ms);
 
-/* flock that waits until the deadline: 0, -CTL_ELOCKED with LOCK_NB, -ETIMEDOUT at the deadline, -EINTR after a stop signal, or
- * another -errno. A deadline that has passed means LOCK_NB. At ^Z the process leaves the queue, stops, and joins the queue again. */
+/* Calls flock, and waits at most until the deadline. A deadline in the past implies LOCK_NB.
+ * Returns 0, -CTL_ELOCKED if LOCK_NB finds the lock taken, -ETIMEDOUT at the deadline, -EINTR if a
+ * signal requested an exit, or another -errno. On ^Z, the process leaves the lock's queue and
+ * stops; it queues again when it is continued. */
 int signals_flock(int fd, int operation, int64_t deadline_ms);
 
-/* The deadline after a duration, which may be CTL_NEVER. */
+/* Returns the current time plus the duration, or CTL_NEVER if the duration is CTL_NEVER. */
 int64_t signals_after(int64_t duration_ms);
 
 static inline int64_t signals_earlier(int64_t a_ms, int64_t b_ms)
