@@ -18,21 +18,28 @@
 #include "ctl/base/signals.h"
 
 enum {
-    SPREAD_EVERY_MS = 300, /* between looks for a job that a shell waits for after a stop */
+    /* The interval of checks for a shell's jobs after a termination signal. */
+    SPREAD_EVERY_MS = 300,
     SPREAD_LOOKS = 10,
-    PROBE_MS = 1000,     /* between looks for a stop that the sentinel cannot report */
-    HOME_STOP_MS = 300,  /* for the home group to act on ^Z */
+    PROBE_MS = 1000,     /* the interval of checks for stopped processes of another user */
+    HOME_STOP_MS = 300,  /* the time that zkfsctl's own process group gets to act on ^Z */
     INTERRUPT_MS = 5000, /* a command that fails this soon after ^C counts as interrupted */
-    CONSOLE_MS = 500,    /* so was one with the terminal that succeeds this soon */
-    GROUP_POLL_MS = 10,  /* no signal reports the end of a process that is not our child */
-    TRACK_MS = 200,      /* between looks at the groups and the terminal, while the command runs */
-    DETACHED_MS = 1000,  /* a group without a parent in the command is then a daemon's */
+    /* A foreground command that exits with 0 this soon after ^C also counts as interrupted. */
+    CONSOLE_MS = 500,
+    /* A polling interval, since only the exit of a direct child raises SIGCHLD. */
+    GROUP_POLL_MS = 10,
+    /* The interval of checks of the process groups and the terminal while the command runs. */
+    TRACK_MS = 200,
+    /* A process group that has had no parent in the command for this long counts as a daemon. */
+    DETACHED_MS = 1000,
     RECHECK_FIRST_MS = 10,
     RECHECK_LAST_MS = 5000,
-    RELAY_MS = 100, /* for sudo to pass SIGTERM on */
+    RELAY_MS = 100, /* the time that sudo gets to forward SIGTERM */
 };
 
-/* The lease limits a holder's grace. A reload's patience grows by its timeout, since the rollback should not overlap the reload. */
+/* How each kind of command is terminated. For COMMAND_HOLDER, the lock's lease limits the grace
+ * period. For COMMAND_RELOAD, command_start adds the timeout to patience_ms, because a rollback
+ * should not overlap the reload. */
 static const struct ending_rules rules_of[] = {
     [COMMAND_HOLDER] = { .ends_leftovers = true, .grace_ms = CTL_NEVER, .patience_ms = CTL_NEVER },
     [COMMAND_SERVER] = { .grace_ms = 60000, .patience_ms = CTL_NEVER },
@@ -42,13 +49,15 @@ static const struct ending_rules rules_of[] = {
     [COMMAND_HEALTH] = { .grace_ms = 100, .patience_ms = 1000 },
 };
 
-/* Whether the command is the program that zkfsctl wraps, and not one of the scripts, such as a check. */
+/* Returns true if the command is the main program that zkfsctl wraps, and not a helper script such
+ * as a check. */
 static bool is_main(const struct command *c)
 {
     return c->kind == COMMAND_HOLDER || c->kind == COMMAND_SERVER || c->kind == COMMAND_MEMBER;
 }
 
-/* A holder's deadlines must not wait for a full pipe, so another process prints the holder's messages. */
+/* Prints the text and frees it. If the command runs under a lock, a separate process prints the
+ * text, because a full pipe must not delay the lock's deadlines. */
 static void take_notice(const struct command *c, char *text)
 {
     if (c->kind != COMMAND_HOLDER) {
@@ -60,16 +69,17 @@ static void take_notice(const struct command *c, char *text)
     free(text);
 }
 
-/* ---- starting ---------------------------------------------------------------------------------------------------------- */
+/* ---- starting -------------------------------------------------------------------------------- */
 
 static _Noreturn void execute(const struct command_job *job, int gate)
 {
     char byte;
     if (gate >= 0) {
-        (void)!read(gate, &byte, 1); /* until the sentinel is in the group */
+        (void)!read(gate, &byte, 1); /* wait until terminal_open has finished in the parent */
     }
-    /* bash ignores these in $(...), and a read in the background would then fail. If zkfsctl has no terminal to give, it could not
-     * ask for one by a signal that is ignored. */
+    /* bash ignores SIGTTIN and SIGTTOU inside $(...), which would make the command's terminal reads
+     * fail in the background. So restore their defaults, but only if zkfsctl is in the foreground.
+     * Otherwise zkfsctl would have to request the terminal with a signal that is ignored. */
     if (gate >= 0 && terminal_is_with(child_home_group())) {
         signal(SIGTTIN, SIG_DFL);
         signal(SIGTTOU, SIG_DFL);
@@ -100,7 +110,9 @@ int command_start(struct command *c, const struct command_job *job)
         return -errno;
     }
     if (is_main(c)) {
-        /* A zombie that init does not reap would keep its group. The command can leave an orphan before fork() has returned. */
+        /* Adopt the command's orphans, because a zombie that init does not reap would keep its
+         * process group alive. This must precede the fork, since the command can leave an orphan
+         * before fork() returns. */
         prctl(PR_SET_CHILD_SUBREAPER, 1);
     }
     int forked = child_fork(&c->child, false);
@@ -134,9 +146,10 @@ int command_start(struct command *c, const struct command_job *job)
     return forked < 0 ? forked : 0;
 }
 
-/* ---- the jobs of a shell ----------------------------------------------------------------------------------------------- */
+/* ---- the jobs of a shell --------------------------------------------------------------------- */
 
-/* Follows a stop signal that only the command's own group has got. The groups must just have been gathered. */
+/* Schedules spread_stop after a termination signal that only the command's own process group has
+ * received. The caller must just have called pgroups_gather. */
 static void begin_spread(struct command *c, int number, bool is_first)
 {
     pgroups_owe_stop(&c->groups);
@@ -146,11 +159,14 @@ static void begin_spread(struct command *c, int number, bool is_first)
                                          .due_ms = signals_after(SPREAD_EVERY_MS) };
 }
 
-/* A shell that survives the first signal may have a trap, and would go on with the half result of an interrupted step. */
+/* Forwards a repeated termination signal to the jobs that a shell in the command is waiting for.
+ * The first signal is not forwarded: a shell that survives it may have a trap, and would continue
+ * with the partial result of the interrupted job. */
 static void spread_stop(struct command *c)
 {
     struct command_spread *s = &c->spread;
-    /* An interactive shell waits for its foreground job. */
+    /* An interactive shell normally waits for its foreground job, so that job must be left
+     * alone. */
     bool has_job_control = !c->stop_signal && !terminal_is_with(c->child.pid);
     s->due_ms = CTL_NEVER;
     if (c->ending.cause != ENDING_NO_CAUSE || has_job_control) {
@@ -167,9 +183,10 @@ static void spread_stop(struct command *c)
     }
 }
 
-/* ---- the terminal ------------------------------------------------------------------------------------------------------ */
+/* ---- the terminal ---------------------------------------------------------------------------- */
 
-/* A member may still stop itself afterwards: runuser does when it finds its child stopped, and editors do after a handler. */
+/* Schedules checks for processes that stop themselves after the command was continued. runuser does
+ * this when it finds its child stopped, and editors do it after their signal handler has run. */
 static void begin_rechecks(struct command *c)
 {
     c->resumed_ms = clock_boot_ms();
@@ -183,7 +200,7 @@ static void resume(struct command *c)
     begin_rechecks(c);
 }
 
-/* Returns whether a look is due, and finds a stopped member. */
+/* Returns true if a scheduled check is due and finds a stopped process in the command's group. */
 static bool recheck(struct command *c, int64_t now_ms)
 {
     if (now_ms < c->recheck_ms) {
@@ -194,14 +211,17 @@ static bool recheck(struct command *c, int64_t now_ms)
     return pgroups_has_stopped(&c->groups, PGROUPS_ANY_USER);
 }
 
-/* In the background, the home group gets the signal too: its shell or an outer zkfsctl must learn of the need. */
+/* Gives the terminal to a command that needs it. If zkfsctl is itself in the background, it
+ * forwards the signal to its own process group, so that the shell or an outer zkfsctl learns that
+ * the terminal is needed. */
 static void on_terminal_needed(struct command *c, int number)
 {
     if (c->terminal.was_given && !c->wants_terminal && terminal_is_with(c->child.pid)) {
-        begin_rechecks(c); /* a second report of one stop; SIGCONT could cancel a ^Z */
+        /* This is a duplicate notification, and another SIGCONT could cancel a ^Z. */
+        begin_rechecks(c);
         return;
     }
-    pgroups_gather(&c->groups); /* ^C may follow at once */
+    pgroups_gather(&c->groups); /* find the process groups now, since ^C may follow at once */
     if (terminal_give(&c->terminal)) {
         resume(c);
     } else if (!c->wants_terminal) {
@@ -212,17 +232,21 @@ static void on_terminal_needed(struct command *c, int number)
     }
 }
 
-/* Stops the command and zkfsctl until the shell continues the job. whom is as for signals_suspend. */
+/* Suspends the command and zkfsctl until the shell continues the job. `whom` is passed to
+ * signals_suspend. */
 static void suspend(struct command *c, pid_t whom)
 {
     child_signal(&c->child, SIGTSTP);
     signals_suspend(whom);
-    while (terminal_take_signal(&c->terminal) != 0) { /* these are about the same ^Z */
+    /* Discard the notifications of this same ^Z. */
+    while (terminal_take_signal(&c->terminal) != 0) {
     }
     resume(c);
 }
 
-/* A stopped holder would keep the lock from all hosts, and a shell cannot continue a script. */
+/* Handles a SIGTSTP in the command's group. Only the commands of register and barrier may stay
+ * suspended. A suspended lock holder would block all other hosts, and the user's shell could not
+ * continue a suspended script. */
 static void on_suspended(struct command *c)
 {
     if (c->kind != COMMAND_SERVER && c->kind != COMMAND_MEMBER) {
@@ -244,15 +268,18 @@ static void on_terminal_signal(struct command *c, int number)
         c->interrupted_until_ms = signals_after(INTERRUPT_MS);
         c->handled_ms = signals_after(CONSOLE_MS);
         pgroups_gather(&c->groups);
-        /* The key may already have ended the parent of a step that no look has seen. */
+        /* The keyboard signal may already have killed the parent of a process group that no scan
+         * has found yet. */
         pgroups_gather_orphans(&c->groups, clock_boot_ms() - DETACHED_MS);
         begin_spread(c, number, is_first);
     } else if (number == SIGSTOP && c->terminal.was_given) {
-        resume(c); /* the keyboard would be dead */
+        resume(c); /* a stopped foreground group would leave the keyboard unresponsive */
     }
 }
 
-/* An interactive shell asks for the terminal by sending its group SIGTTIN. Under su the shell may not signal the sentinel. */
+/* Checks whether a stopped process of another user needs the terminal. An interactive shell
+ * requests the terminal by sending SIGTTIN to its own group, but under su it lacks permission to
+ * signal zkfsctl's process in that group. */
 static void probe(struct command *c)
 {
     if (!c->terminal.was_given && pgroups_has_stopped(&c->groups, PGROUPS_OTHER_USER)) {
@@ -261,7 +288,9 @@ static void probe(struct command *c)
     c->probe_ms = signals_after(PROBE_MS);
 }
 
-/* A shell prompts only when the whole job has stopped. A holder does not stop, so its pager must not stay stopped either. */
+/* Continues zkfsctl's own process group after a ^Z. The user's shell prompts only when the whole
+ * job has stopped. zkfsctl does not stop while it holds a lock, so a pager in the same pipeline
+ * must not stay stopped either. */
 static void resume_home(struct command *c)
 {
     c->home_resume_ms = CTL_NEVER;
@@ -270,10 +299,11 @@ static void resume_home(struct command *c)
     }
 }
 
-/* Also collects the children that have ended. */
+/* Handles the command's job control events, and reaps the children that have exited. */
 static void serve_terminal(struct command *c, int64_t now_ms)
 {
-    bool has_stopped_member = recheck(c, now_ms); /* first, since SIGCONT would hide a new ^Z */
+    /* Check this first, since the resulting SIGCONT would otherwise hide a new ^Z. */
+    bool has_stopped_member = recheck(c, now_ms);
     child_reap();
     int stopped_by = c->child.stopped_by;
     c->child.stopped_by = 0;
@@ -286,9 +316,10 @@ static void serve_terminal(struct command *c, int64_t now_ms)
         terminal_end_sentinel(&c->terminal);
     }
     if (c->wants_terminal && terminal_give(&c->terminal)) {
-        resume(c); /* fg sends no signal to a job that runs */
+        resume(c); /* the shell's fg sends no signal to a job that is already running */
     } else if (c->wants_terminal && !terminal_exists()) {
-        child_signal(&c->child, SIGHUP); /* as the kernel does to a stopped group at a logout */
+        /* The kernel also sends SIGHUP to a stopped group at logout. */
+        child_signal(&c->child, SIGHUP);
         resume(c);
     }
     if (has_stopped_member && !c->wants_terminal) {
@@ -302,14 +333,15 @@ static void serve_terminal(struct command *c, int64_t now_ms)
     }
 }
 
-/* ---- signals ----------------------------------------------------------------------------------------------------------- */
+/* ---- signals --------------------------------------------------------------------------------- */
 
 static void say_denial(struct command *c)
 {
     if (c->groups.denied && !c->result.was_denied) {
         c->result.was_denied = true;
         if (c->stop_signal == SIGINT) {
-            terminal_give(&c->terminal); /* the next ^C needs no permission */
+            /* A ^C from the terminal reaches the process without any permission check. */
+            terminal_give(&c->terminal);
         }
         take_notice(c, xasprintf("cannot signal process %d of %s: %s; waiting for it to end%s",
                                  (int)c->groups.denied, c->name, strerror(EPERM),
@@ -319,13 +351,17 @@ static void say_denial(struct command *c)
     }
 }
 
-/* A server may have to stop its other groups in a certain order, so the first stop signal goes to its own group. */
+/* Forwards SIGTERM or SIGINT to the command. The first signal goes only to the command's own
+ * process group, because a server may have to stop its other groups in a certain order. A later
+ * signal goes to all groups. */
 static void pass_stop(struct command *c, int number)
 {
-    /* A signal to all processes of zkfsctl reaches the supervisor twice. */
+    /* A signal sent to all zkfsctl processes arrives here twice, so a quick repetition does not
+     * count as a second signal. */
     if (c->stop_signal && clock_boot_ms() >= c->stopped_ms + SIGNALS_SAME_STOP_MS) {
         c->spread.due_ms = CTL_NEVER;
-        pgroups_freeze(&c->groups); /* a script whose step got the signal first would run on */
+        /* Otherwise a script could continue if its child got the signal first. */
+        pgroups_freeze(&c->groups);
         pgroups_owe_stop(&c->groups);
         pgroups_signal(&c->groups, number);
         pgroups_signal(&c->groups, SIGCONT);
@@ -347,7 +383,8 @@ void command_signal(struct command *c, int number)
     if (number == SIGTERM || number == SIGINT) {
         pass_stop(c, number);
     } else if (number == SIGNALS_TERMINAL_NEEDED) {
-        if (terminal_take_back(&c->terminal)) { /* for a pager in the home group */
+        /* A pager in zkfsctl's own group needs the terminal. */
+        if (terminal_take_back(&c->terminal)) {
             child_signal_home(SIGCONT);
         }
         return;
@@ -363,7 +400,8 @@ void command_signal(struct command *c, int number)
         return;
     } else {
         if (number != SIGWINCH) {
-            pgroups_gather(&c->groups); /* the signal may end the command */
+            /* Find the process groups first, since the signal may kill the command. */
+            pgroups_gather(&c->groups);
         }
         bool would_stop_workers = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         bool is_alone = c->kind == COMMAND_SERVER || would_stop_workers;
@@ -387,7 +425,7 @@ void command_pass_signals(struct command *c)
     }
 }
 
-/* ---- ending ------------------------------------------------------------------------------------------------------------ */
+/* ---- ending ---------------------------------------------------------------------------------- */
 
 static void terminate(struct command *c)
 {
@@ -395,7 +433,9 @@ static void terminate(struct command *c)
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     pgroups_freeze(&c->groups);
     if (cause == ENDING_BY_STOP && c->stop_signal == SIGTERM) {
-        pgroups_signal_others(&c->groups, SIGTERM); /* a second one can cut a graceful stop */
+        /* The command's own group has had SIGTERM, and a second one could abort its graceful
+         * shutdown. */
+        pgroups_signal_others(&c->groups, SIGTERM);
     } else {
         pgroups_signal(&c->groups, SIGTERM);
     }
@@ -410,7 +450,8 @@ static void kill_all(struct command *c)
 {
     pgroups_freeze(&c->groups);
     if (c->groups.denied && !c->result.was_denied) {
-        /* There was no time for SIGTERM, the only signal that reaches a process that zkfsctl may not kill. */
+        /* There was no time to send SIGTERM earlier. Send it now, because only a signal that sudo
+         * can relay reaches a process that zkfsctl may not kill. */
         pgroups_signal(&c->groups, SIGTERM);
         pgroups_signal(&c->groups, SIGCONT);
         usleep(RELAY_MS * 1000);
@@ -429,7 +470,9 @@ static bool is_interrupted(const struct command *c, int64_t now_ms)
            (now_ms < c->interrupted_until_ms && c->child.status != 0);
 }
 
-/* Also keeps the set of groups current. ^C reaches a command that has the terminal before zkfsctl could gather them. */
+/* Returns the state of the command's processes, and keeps the set of process groups current. A
+ * foreground command is scanned regularly, because ^C reaches it directly, before zkfsctl could
+ * find its groups. */
 static enum ending_state observe(struct command *c, int64_t now_ms)
 {
     bool is_running = c->child.status == CHILD_RUNNING || c->terminal.sentinel;
@@ -437,7 +480,8 @@ static enum ending_state observe(struct command *c, int64_t now_ms)
         pgroups_gather(&c->groups);
         c->gather_ms = now_ms + TRACK_MS;
     }
-    /* A group that is first seen after a stop signal may be a daemon that a trap has started. */
+    /* A process group that first appears after a termination signal is not tracked further, because
+     * it may be a daemon that a shell trap has started. */
     bool is_stopped = c->stop_signal || (c->result.keyboard_signal && is_interrupted(c, now_ms));
     if (c->ending.cause == ENDING_NO_CAUSE && (is_stopped || !c->child.died_of)) {
         pgroups_forget(&c->groups, is_running ? now_ms - DETACHED_MS : CTL_NEVER, is_stopped);
@@ -464,7 +508,8 @@ bool command_step(struct command *c)
     } else if (clock_boot_ms() >= c->spread.due_ms) {
         spread_stop(c);
         if (c->stop_signal && state != ENDING_GONE) {
-            pgroups_gather(&c->groups); /* what sudo has passed the signal to may have ended */
+            /* The process to which sudo relayed the signal may have exited. */
+            pgroups_gather(&c->groups);
             say_denial(c);
         }
     }
@@ -498,7 +543,7 @@ void command_poll(const struct command *c, struct pollfd *fds, int count, int64_
 
 struct command_result command_finish(struct command *c)
 {
-    prctl(PR_SET_CHILD_SUBREAPER, 0); /* a daemon that a later script starts belongs to init */
+    prctl(PR_SET_CHILD_SUBREAPER, 0); /* init should adopt any daemon that a later script starts */
     terminal_close(&c->terminal);
     if (is_main(c)) {
         signals_allow_suspension();

@@ -3,10 +3,12 @@
 #define CTL_SUPERVISE_COMMAND_H
 
 /*
- * Supervises a command or script, for all subcommands. This module starts the command, passes signals and the terminal on, and
- * ends the command's processes (pgroups.h) when core/ending.h says so. The module makes no call on a mount.
+ * Supervises a user's command or script, for all subcommands. This module starts the command,
+ * forwards signals to it, and gives it the terminal. It terminates the command's processes
+ * (pgroups.h) when core/ending.h decides so. The module never accesses a mount.
  *
- *      command_start;  while (command_step) { command_poll; command_pass_signals; }  command_finish
+ * After command_start, call command_poll and command_pass_signals for as long as command_step
+ * returns true. Then call command_finish.
  */
 #include <poll.h>
 #include <stdbool.h>
@@ -17,40 +19,43 @@
 #include "ctl/supervise/pgroups.h"
 #include "ctl/supervise/terminal.h"
 
-/* command.c has the rules of each. */
+/* The kinds of supervised command. The table rules_of in command.c defines how each kind is
+ * terminated. */
 enum command_kind {
-    COMMAND_HOLDER, /* of lock and consume */
-    COMMAND_SERVER, /* of register */
-    COMMAND_MEMBER, /* of barrier */
-    COMMAND_RELOAD, /* of follow */
-    COMMAND_SCRIPT, /* --render, --check and --verify */
-    COMMAND_HEALTH, /* --health, and --verify of a service that may still be starting */
+    COMMAND_HOLDER, /* the command of lock or consume, which runs under a lock */
+    COMMAND_SERVER, /* the command of `zkfsctl register` */
+    COMMAND_MEMBER, /* the command of `zkfsctl barrier` */
+    COMMAND_RELOAD, /* the reload command of `zkfsctl follow` */
+    COMMAND_SCRIPT, /* the script of --render, --check or --verify */
+    COMMAND_HEALTH, /* the script of --health, or of --verify while a service may be starting */
 };
 
 struct command_job {
     enum command_kind kind;
-    const char *name; /* for messages */
+    const char *name; /* the command's name in messages */
     char *const *argv;
-    int fds[3];                /* standard input, output and error; -1 inherits one */
+    int fds[3];                /* standard input, output and error; -1 means inherited */
     int64_t timeout_ms;        /* may be CTL_NEVER */
-    const struct lease *lease; /* of a COMMAND_HOLDER */
-    int64_t linger_ms;         /* for what a COMMAND_HOLDER leaves running */
+    const struct lease *lease; /* the lock's lease; only for COMMAND_HOLDER */
+    int64_t linger_ms;         /* how long the processes left behind by a COMMAND_HOLDER may run */
 };
 
 struct command_result {
-    int status; /* like a shell's $?; CHILD_RUNNING if the wait was given up before the command ended */
+    int status; /* like a shell's $?, or CHILD_RUNNING if zkfsctl gave up waiting for the command */
     enum ending_cause cause;
-    int keyboard_signal; /* SIGINT or SIGQUIT, if the command alone got that from the terminal; or 0 */
-    bool was_denied;           /* a process could not be signalled; a message has said so */
-    bool has_survivor;         /* the wait was given up, and a process still runs */
+    /* SIGINT or SIGQUIT if the terminal sent it only to the command; otherwise 0. */
+    int keyboard_signal;
+    bool was_denied;   /* a process could not be signalled, and a warning was printed */
+    bool has_survivor; /* zkfsctl gave up waiting while a process was still running */
 };
 
-/* A stop signal on its way to the jobs that a shell of the command waits for. */
+/* The state for forwarding a termination signal to jobs in other process groups, when a shell
+ * within the command is waiting for those jobs. */
 struct command_spread {
     int number;
-    bool is_first; /* the jobs get only a repeated one */
+    bool is_first; /* this is the first signal; the jobs receive only a repeated signal */
     int looks_left;
-    int64_t due_ms; /* of the next look, or CTL_NEVER */
+    int64_t due_ms; /* when to check for such jobs next, or CTL_NEVER */
 };
 
 struct command {
@@ -61,37 +66,49 @@ struct command {
     struct terminal terminal;
     struct ending ending;
     struct command_result result;
-    int stop_signal;     /* the last SIGTERM or SIGINT that was passed on; 0: none */
-    int64_t stopped_ms;  /* when the first was */
-    bool wants_terminal; /* stopped until zkfsctl is in the foreground */
+    int stop_signal;     /* the last SIGTERM or SIGINT that was forwarded, or 0 */
+    int64_t stopped_ms;  /* when the first SIGTERM or SIGINT was forwarded */
+    bool wants_terminal; /* the command is stopped until zkfsctl is in the foreground */
     struct command_spread spread;
-    int64_t interrupted_until_ms; /* until when a failure is put down to the keyboard_signal */
-    int64_t handled_ms;           /* from when a success means that it has handled ^C; 0: never */
-    int64_t exited_ms;            /* 0: still running */
-    int64_t gather_ms;            /* when to gather a foreground command's groups again */
-    int64_t resumed_ms;           /* the last SIGCONT after a stop for the terminal */
-    int64_t recheck_ms;           /* when to look for a stopped member, or CTL_NEVER */
-    int64_t probe_ms;             /* when to look for one of another user, or CTL_NEVER */
-    int64_t home_resume_ms;       /* when to undo a ^Z in the home group, or CTL_NEVER */
+    /* Until this time, a failure of the command is attributed to keyboard_signal. */
+    int64_t interrupted_until_ms;
+    /* A successful exit after this time means that the command handled ^C; 0 if no key was
+     * pressed. */
+    int64_t handled_ms;
+    int64_t exited_ms; /* when the command exited, or 0 while it runs */
+    int64_t gather_ms; /* when to scan /proc again for the process groups of a foreground command */
+    /* When the command was last continued after it had stopped to wait for the terminal. */
+    int64_t resumed_ms;
+    /* When to check for a stopped process in the command's group, or CTL_NEVER. */
+    int64_t recheck_ms;
+    /* When to check for a stopped process that belongs to another user, or CTL_NEVER. */
+    int64_t probe_ms;
+    /* When to continue zkfsctl's own process group after a ^Z, or CTL_NEVER. */
+    int64_t home_resume_ms;
 };
 
 int command_start(struct command *c, const struct command_job *job);
 
-/* Does what is due. False: the wait is over, and command_finish must follow. */
+/* Performs the supervision work that is due. Returns false when there is nothing left to wait for;
+ * the caller must then call command_finish. */
 bool command_step(struct command *c);
 
-/* Passes on a signal that zkfsctl has received. SIGNALS_SUSPEND_KEY may stop the caller. */
+/* Forwards a signal that zkfsctl has received to the command. SIGNALS_SUSPEND_KEY may suspend the
+ * caller. */
 void command_signal(struct command *c, int number);
-/* Passes on all that signals_take returns. */
+/* Forwards all pending signals from signals_take to the command. */
 void command_pass_signals(struct command *c);
 
-/* Waits like signals_poll, for at most 6 descriptors, and no longer than until the next command_step is due. */
+/* Waits like signals_poll for at most 6 descriptors, but returns early when the next call of
+ * command_step is due. */
 void command_poll(const struct command *c, struct pollfd *fds, int count, int64_t deadline_ms);
 
-/* Forgets the command. The first zkfsctl process must then give the result's keyboard_signal to signals_share_keyboard. */
+/* Releases the command's resources and returns its result. The original zkfsctl process must then
+ * pass the result's keyboard_signal to signals_share_keyboard. */
 struct command_result command_finish(struct command *c);
 
-/* Passes signals on until the wait is over, and does both of the above. Returns the status. */
+/* Supervises the command until it is over, and then calls command_finish and
+ * signals_share_keyboard. Returns the command's exit status. */
 int command_wait(struct command *c);
 
 #endif

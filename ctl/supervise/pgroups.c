@@ -15,18 +15,21 @@
 #include "common/process.h"
 #include "ctl/base/child.h"
 
-/* A member that cannot be stopped could start new groups without end. */
+/* Limits the rounds of pgroups_freeze, because a process that cannot be stopped could create new
+ * groups forever. */
 enum { FREEZE_ROUNDS_MAX = 4 };
 
 enum pgroup_mark {
-    PGROUP_UNMARKED, /* unknown at the stop signal */
-    PGROUP_OWED,     /* known at the stop signal, and not yet signalled */
+    PGROUP_UNMARKED, /* the group was not yet known when the termination signal arrived */
+    /* The group was known when the termination signal arrived, and has not received it yet. */
+    PGROUP_OWED,
     PGROUP_SIGNALLED,
 };
 
 struct pgroup {
     pid_t id;
-    int64_t seen_ms; /* when a member last had its parent in another group of the command */
+    /* When a process of this group was last seen with a parent in another group of the command. */
+    int64_t seen_ms;
     enum pgroup_mark mark;
 };
 
@@ -39,7 +42,7 @@ struct process {
     int64_t started_ms;
 };
 
-/* ---- /proc ------------------------------------------------------------------------------------------------------------- */
+/* ---- /proc ----------------------------------------------------------------------------------- */
 
 static bool read_process(pid_t pid, struct process *out)
 {
@@ -56,7 +59,7 @@ static bool read_process(pid_t pid, struct process *out)
     return true;
 }
 
-/* Fills table with an array of struct process, and returns their number. */
+/* Reads all processes from /proc into `table`, an array of struct process. Returns their number. */
 static size_t read_processes(struct buf *table)
 {
     DIR *proc = opendir("/proc");
@@ -73,7 +76,9 @@ static size_t read_processes(struct buf *table)
     return table->len / sizeof(struct process);
 }
 
-/* Any other program that survives SIGINT in wait has a handler, and has put its job into another group so that ^C misses the job. */
+/* Returns true if the process is a known shell. Only a shell's jobs are signalled. Any other
+ * program that survives SIGINT while it waits has a handler, and has moved its job to another group
+ * to protect it from ^C. */
 static bool is_shell(pid_t pid)
 {
     static const char *const shells[] = { "sh",  "ash",   "bash", "busybox", "dash",
@@ -98,7 +103,8 @@ static bool is_blocked_in_wait(pid_t pid)
            strcmp(function, "do_wait") == 0;
 }
 
-/* /proc does not show the signals that sigwait waits for as blocked. */
+/* Returns true if the process is waiting in sigwait. This needs its own test, because /proc does
+ * not show the awaited signals as blocked. */
 static bool is_in_sigwait(pid_t pid)
 {
     char function[64];
@@ -111,7 +117,7 @@ enum disposition {
     DISPOSITION_DEFAULT,
     DISPOSITION_IGNORED,
     DISPOSITION_CAUGHT,
-    DISPOSITION_BLOCKED, /* and neither ignored nor caught */
+    DISPOSITION_BLOCKED, /* blocked, and neither ignored nor caught */
 };
 
 static bool has_signal(const char *status, const char *field, int number)
@@ -149,7 +155,7 @@ static bool is_of_other_user(pid_t pid)
     return stat(path, &st) == 0 && st.st_uid != geteuid();
 }
 
-/* ---- the set ----------------------------------------------------------------------------------------------------------- */
+/* ---- the set --------------------------------------------------------------------------------- */
 
 void pgroups_init(struct pgroups *g, pid_t own)
 {
@@ -192,7 +198,9 @@ static bool has_group(const struct pgroups *g, pid_t id)
     return id > 0 && (id == g->own || find_other(g, id));
 }
 
-/* Returns whether the process adds a group. The process may have joined a group of zkfsctl, and kill takes -1 for all processes. */
+/* Adds the process's group to the set, and returns true if the group is new. zkfsctl's own groups,
+ * which the process may have joined, are never added. Group 1 is excluded too, because kill treats
+ * -1 as all processes. */
 static bool add_group_of(struct pgroups *g, const struct process *p, int64_t now_ms)
 {
     if (p->group == p->parent_group || p->group <= 1 || p->group == g->own ||
@@ -259,7 +267,8 @@ void pgroups_forget(struct pgroups *g, int64_t before_ms, bool keeps_marked)
     }
 }
 
-/* Returns whether the group has a process. kill fails with EPERM only if it reaches no member. */
+/* Signals the group, and returns true if it still has a process. kill fails with EPERM only if it
+ * could signal no process of the group. */
 static bool signal_group(struct pgroups *g, pid_t id, int number)
 {
     if (kill(-id, number) == 0) {
@@ -273,7 +282,8 @@ static bool signal_group(struct pgroups *g, pid_t id, int number)
 
 void pgroups_signal_others(struct pgroups *g, int number)
 {
-    /* Children come first: su stops itself if it finds its child stopped. */
+    /* Signal children before their parents, because su stops itself if it finds its child
+     * stopped. */
     for (size_t i = count_others(g); i-- > 0;) {
         if (!signal_group(g, get_other(g, i)->id, number)) {
             drop_other(g, i);
@@ -323,13 +333,15 @@ static bool has_sibling_in_further_group(const struct process *p, const struct p
     return false;
 }
 
-/* Returns the group of p if the group is PGROUP_OWED, and is the only job of a waiting shell that was signalled. Otherwise NULL. */
+/* Returns the group of `p` if that group is PGROUP_OWED and is the only job of a waiting shell that
+ * has already received the signal. Otherwise returns NULL. */
 static struct pgroup *find_awaited(const struct pgroups *g, const struct process *p,
                                    const struct process *all, size_t count, int number)
 {
     struct pgroup *other = find_other(g, p->group);
     const struct pgroup *above = find_other(g, p->parent_group);
-    /* A script whose step got the signal first would run on. */
+    /* The parent must be signalled first. A script would continue if its child got the signal
+     * before it. */
     bool has_parent_had_it = above ? above->mark != PGROUP_OWED : p->parent_group == g->own;
     bool is_awaited = other && other->mark == PGROUP_OWED && has_parent_had_it &&
                       is_shell(p->parent) && is_blocked_in_wait(p->parent) &&

@@ -3,12 +3,15 @@
 #define CTL_SUPERVISE_PGROUPS_H
 
 /*
- * The process groups of one command: its own, and each group that has a child of a member of one of these. su, timeout and
- * setsid -w put their child into a new group. A detached daemon has no parent in the command, so its group is not one of them.
+ * Tracks the process groups of one command. The set contains the command's own group, and every
+ * group in which a process has its parent in the set. For example, su, timeout and `setsid -w` put
+ * their child into a new group. A detached daemon has no parent in the command, so its group is not
+ * included.
  *
- * Only /proc shows the other groups, and only until the parent ends, so a caller gathers them before it sends a signal. Without
- * /proc the set has the command's own group alone. The kernel reuses the id of an empty group, so a caller that keeps the set
- * must call pgroups_signal at short intervals, which drops the empty groups.
+ * The other groups can be found only in /proc, and only while the parent lives, so call
+ * pgroups_gather before sending a signal. Without /proc, the set has only the command's own group.
+ * The kernel reuses the id of an empty group. A caller that keeps the set must therefore call
+ * pgroups_signal at short intervals, which drops the empty groups.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,51 +20,62 @@
 #include "common/buf.h"
 
 struct pgroups {
-    pid_t own;         /* 0: the group is empty */
+    pid_t own;         /* the command's own process group, or 0 once it is empty */
     struct buf others; /* array of struct pgroup */
-    /* A member or group that the caller may not signal, found by the last pgroups_gather or since; 0: none. */
+    /* The id of a process or group that the caller lacks permission to signal, or 0. Each
+     * pgroups_gather recomputes it. */
     pid_t denied;
 };
 
 void pgroups_init(struct pgroups *g, pid_t own);
 void pgroups_fini(struct pgroups *g);
 
-/* Adds the groups that /proc shows now. Returns whether one is new. */
+/* Scans /proc and adds the command's current process groups to the set. Returns true if it found a
+ * new group. */
 bool pgroups_gather(struct pgroups *g);
 
-/* Adds the groups of the orphans that the caller has adopted as a subreaper, and that have started since this time.
- * A daemon has another session, and is left out. */
+/* Adds the process groups of orphans that the caller has adopted as a subreaper, if they started at
+ * or after since_ms. Daemons are left out, because they are in another session. */
 void pgroups_gather_orphans(struct pgroups *g, int64_t since_ms);
 
-/* Drops the other groups that have had no parent in the command since before this time, or only those without a mark. */
+/* Drops each process group, other than the command's own, that was last seen with a parent in the
+ * command before before_ms. If keeps_marked is true, the groups that pgroups_owe_stop has flagged
+ * are kept. */
 void pgroups_forget(struct pgroups *g, int64_t before_ms, bool keeps_marked);
 
-/* Signals all groups, or only some. The signal may be 0. Returns whether any group has a process. */
+/* pgroups_signal sends the signal, which may be 0, to all groups in the set, and returns true if
+ * any group still has a process. The two variants signal only the command's own group, or only the
+ * others. */
 bool pgroups_signal(struct pgroups *g, int number);
 void pgroups_signal_own(struct pgroups *g, int number);
 void pgroups_signal_others(struct pgroups *g, int number);
 
-/* Stops all members and gathers their groups, so that none can start or orphan a group before the next signal. */
+/* Sends SIGSTOP to all of the command's processes and updates the set, so that no process can
+ * create or orphan a group before the next signal. */
 void pgroups_freeze(struct pgroups *g);
 
-/* Marks the other groups that are known now as owed a stop signal. */
+/* Flags every known group, except the command's own, as still having to receive the termination
+ * signal. */
 void pgroups_owe_stop(struct pgroups *g);
 
-/* Sends the signal, once, to each marked group whose parent is a shell that is blocked in wait, does not ignore the signal, and
- * has no child in a further group. A waiting shell does not act on SIGINT before its child has ended. Returns whether a marked group
- * has not had the signal yet. */
+/* Sends the signal to groups that a shell is waiting for, because a waiting shell does not act on
+ * SIGINT until its child has exited. Only groups flagged by pgroups_owe_stop are signalled, each at
+ * most once. The shell must be blocked in wait, must not ignore the signal, and must have no child
+ * in a third group. Returns true if a flagged group has not received the signal yet. */
 bool pgroups_stop_awaited(struct pgroups *g, int number);
 
-/* Whether pgroups_stop_awaited would signal a group. */
+/* Returns true if pgroups_stop_awaited would signal a group. */
 bool pgroups_has_awaited(const struct pgroups *g, int number);
 
-/* Signals the process. A wrapper ignores the signal, or blocks the signal while waiting for a child. For a wrapper, the function
- * recurses into each child in the command's own group that would survive the signal. */
+/* Sends the signal to the process. If the process is a wrapper, the function also recurses into
+ * each child that is in the command's own group and would survive the signal. A process counts as a
+ * wrapper if it ignores the signal, or blocks it while waiting for a child. */
 void pgroups_signal_past_wrappers(const struct pgroups *g, pid_t pid, int number);
 
 enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };
 
-/* Whether a member of the command's own group, selected by which, is stopped. False if /proc hides the member. */
+/* Returns true if a process in the command's own group is stopped. With PGROUPS_OTHER_USER, only
+ * processes of other users count. A process that /proc hides is not detected. */
 bool pgroups_has_stopped(const struct pgroups *g, enum pgroups_member which);
 
 #endif

@@ -17,7 +17,8 @@
 
 enum { ERROR_TAIL_BYTES = 800 };
 
-/* Appends what the pipe holds, at most its capacity. Closes the pipe at end of file. */
+/* Appends the data that is available in the pipe to `out`, with a single read. Closes the pipe at
+ * end of file. */
 static void drain(struct pollfd *pipe, struct buf *out, bool is_printed)
 {
     enum { PIPE_BYTES = 1 << 20 };
@@ -37,7 +38,8 @@ static void drain(struct pollfd *pipe, struct buf *out, bool is_printed)
     }
 }
 
-/* A daemon that the command started may still write to the pipe, and would die of SIGPIPE without a reader. */
+/* Closes the pipe. If it still has a writer, first forks a process that copies the remaining data
+ * to standard error. A daemon that the command started would otherwise die of SIGPIPE. */
 static void relay_rest(int fd)
 {
     struct pollfd pipe = { .fd = fd, .events = POLLIN };
@@ -75,7 +77,8 @@ static int open_pipe(struct pollfd *reader, int *writer)
     return 0;
 }
 
-/* pipes gets the read ends: of the collected output, and of the errors. */
+/* Starts the job. pipes[0] receives the read end of its standard output, if that is collected, and
+ * pipes[1] the read end of its standard error. */
 static int start_job(struct command *c, const struct script_job *job, struct pollfd pipes[2])
 {
     char sh[] = "/bin/sh";
@@ -102,7 +105,8 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
     return err;
 }
 
-/* Collects output until the wait for the command is over. Returns why zkfsctl ended the command, or NULL. */
+/* Collects the command's output until command_step returns false. Returns the reason why zkfsctl
+ * terminated the command, or NULL. */
 static const char *collect(struct command *c, const struct script_job *job, struct pollfd pipes[2],
                            struct buf *errors)
 {

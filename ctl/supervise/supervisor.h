@@ -3,13 +3,15 @@
 #define CTL_SUPERVISE_SUPERVISOR_H
 
 /*
- * Runs a command while a lock is held, and ends its processes before another host can get the lock.
+ * Runs a command while a lock is held, and terminates the command's processes before another host
+ * can get the lock.
  *
- *      zkfsctl ---- confirmations ----> supervisor ---- signals ----> the command's processes
+ * Two processes share the work. zkfsctl regularly confirms the lock through the mount, where it may
+ * block, and sends each confirmation to its child, the supervisor. The supervisor never accesses
+ * the mount. It enforces the deadlines and signals the command (command.h).
  *
- * zkfsctl has the lock confirmed, and may block in the mount. The supervisor, a child, makes no call on the mount, and keeps the
- * deadlines (command.h). Both have the locked descriptor, so the lock outlasts either; the survivor ends the group. If both
- * are killed, the kernel kills the group (child.h).
+ * Both processes have the locked descriptor. If one dies, the lock remains, and the other
+ * terminates the command's process group. If both are killed, the kernel kills the group (child.h).
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,25 +20,26 @@ struct supervisor_job {
     int lock; /* the locked descriptor */
     const char *path;
     char *const *argv;
-    int input;          /* -1: inherited */
-    int64_t timeout_ms; /* after which the command is ended; may be CTL_NEVER */
-    int64_t linger_ms;  /* for the command's leftover processes */
-    bool outlasts_stop; /* the first SIGTERM or SIGINT is not passed on */
+    int input;          /* the command's standard input, or -1 to inherit it */
+    int64_t timeout_ms; /* the command is terminated after this time; may be CTL_NEVER */
+    int64_t linger_ms;  /* how long the processes that the command leaves behind may run */
+    bool outlasts_stop; /* the first SIGTERM or SIGINT is not forwarded to the command */
 };
 
 enum supervisor_end {
     SUPERVISOR_EXITED,
     SUPERVISOR_TIMED_OUT,
     SUPERVISOR_LOCK_LOST,
-    SUPERVISOR_KILLED, /* the supervisor itself was */
+    SUPERVISOR_KILLED, /* the supervisor process itself was killed */
 };
 
 struct supervisor_result {
     enum supervisor_end end;
-    int status; /* of the command */
+    int status; /* the command's exit status */
 };
 
-/* Returns once no process of the command is left. -errno: the command was not started. The command gets ZKFS_FENCE. */
+/* Runs the command under the lock, with the fencing token in ZKFS_FENCE. Returns 0 once none of the
+ * command's processes is left, or -errno if the command was not started. */
 int supervisor_run(const struct supervisor_job *job, struct supervisor_result *result);
 
 #endif

@@ -24,7 +24,7 @@ bool terminal_exists(void)
     return tty >= 0;
 }
 
-/* ---- the sentinel ------------------------------------------------------------------------------------------------------ */
+/* ---- the sentinel ---------------------------------------------------------------------------- */
 
 static bool is_reported(const struct signalfd_siginfo *info)
 {
@@ -34,7 +34,8 @@ static bool is_reported(const struct signalfd_siginfo *info)
     return (pid_t)info->ssi_pid != getppid();
 }
 
-/* All signals stay blocked, so a signal for the command does not end the sentinel. */
+/* Runs the process that reports the terminal's signals to zkfsctl. All signals stay blocked, so
+ * that a signal meant for the command does not kill this process. */
 static _Noreturn void be_sentinel(int link)
 {
     static const int watched[] = { SIGINT, SIGQUIT, SIGTSTP, SIGTTIN, SIGTTOU };
@@ -105,9 +106,10 @@ void terminal_close(struct terminal *t)
     files_close(t->link);
 }
 
-/* ---- the foreground ---------------------------------------------------------------------------------------------------- */
+/* ---- the foreground -------------------------------------------------------------------------- */
 
-/* The caller is in the background, where the call would raise SIGTTOU. */
+/* Makes the group the terminal's foreground group. SIGTTOU is blocked, because tcsetpgrp raises it
+ * if the caller is in the background. */
 static bool set_foreground(int tty, pid_t group)
 {
     sigset_t ttou;
@@ -143,7 +145,8 @@ bool terminal_take_back(struct terminal *t)
 {
     int tty = t->was_given ? open_terminal() : -1;
     pid_t foreground = tty < 0 ? -1 : tcgetpgrp(tty);
-    /* A command that is a shell passes the terminal on to its jobs, which may have been killed with the shell. */
+    /* If the command is a shell, it may have given the terminal to one of its jobs, and that job
+     * may have been killed with the shell. */
     bool is_abandoned = foreground > 1 && kill(-foreground, 0) != 0 && errno == ESRCH;
     bool is_taken =
         (foreground == t->group || is_abandoned) && set_foreground(tty, child_home_group());
