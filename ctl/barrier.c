@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zkfsctl barrier: a double barrier. Each member is an ephemeral file; their czxids give the order of arrival.
+ * Implements `zkfsctl barrier`, a double barrier. Each member is an ephemeral file, and the czxids
+ * of these files give the order of arrival.
  *
- * The file .ready admits all members up to a czxid. A later arrival is never admitted by it, so the barrier can be used again at
- * once, and a file that a crash has left does no harm. It is written and removed under the directory's lock.
+ * The file .ready contains a czxid, and admits all members up to that czxid. It never admits a
+ * member that arrives later. The barrier can therefore be reused at once, and a .ready that a crash
+ * has left behind does no harm. The file is written and removed under the directory's lock.
  *
- * Members are admitted in full sets, the oldest first. Admitting one more would leave the next set short of it.
+ * Members are admitted in full sets of COUNT, oldest first. Admitting an extra member would leave
+ * the next set one member short.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -30,20 +33,20 @@
 struct barrier {
     const struct ctl_options *o;
     const char *name;
-    char *ready; /* path */
+    char *ready; /* the path of the file .ready */
     struct monitor monitor;
-    int member;          /* holds this process's file; -1: none */
-    int64_t arrival;     /* its czxid */
-    int64_t deadline_ms; /* of the present wait */
-    int64_t round;       /* the czxid up to which members were admitted with it */
+    int member;          /* the descriptor that keeps this process's member file alive, or -1 */
+    int64_t arrival;     /* the czxid of this process's member file */
+    int64_t deadline_ms; /* when the current wait times out */
+    int64_t round;       /* the czxid in .ready when this process was admitted, or 0 */
 };
 
 struct census {
-    int64_t admitted;   /* from .ready */
-    int64_t admissible; /* the last member of the full sets that wait; 0: there is none */
-    int waiting;        /* members that are not admitted */
-    int inside;         /* members that are */
-    int of_round;       /* members of this process's round, or of an earlier one */
+    int64_t admitted;   /* the czxid in .ready, up to which members are admitted */
+    int64_t admissible; /* the czxid of the last waiting member that completes a full set, or 0 */
+    int waiting;        /* the number of members that have not been admitted */
+    int inside;         /* the number of members that have been admitted */
+    int of_round;       /* the number of members admitted together with this process, or earlier */
 };
 
 static int compare_arrivals(const void *a, const void *b)
@@ -53,7 +56,8 @@ static int compare_arrivals(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* arrivals: the czxids of the waiting members. */
+/* Returns the czxid of the last waiting member that completes a full set, or 0 if too few members
+ * are waiting. `arrivals` contains the czxids of the waiting members. */
 static int64_t find_admissible(struct buf *arrivals, size_t set_size)
 {
     size_t count = arrivals->len / sizeof(int64_t);
@@ -94,7 +98,8 @@ static int take_census(const struct barrier *b, struct census *c)
                 buf_append(&arrivals, &arrival, sizeof(arrival));
             }
         } else if (err == -ENOENT || err == -ESTALE || err == -ENODATA || err == -EACCES) {
-            err = 0; /* a host with a wrong acl= is no member */
+            /* Skip files that have vanished, and unreadable files from a host with a wrong acl=. */
+            err = 0;
         }
         free(path);
     }
@@ -107,7 +112,8 @@ static int take_census(const struct barrier *b, struct census *c)
     return err;
 }
 
-/* Admits the full sets of waiting members, or else removes .ready if nobody needs it. */
+/* Admits all full sets of waiting members by writing .ready. If there is no full set and no
+ * admitted member remains, removes .ready instead. */
 static int update_ready(const struct barrier *b, struct census *c)
 {
     int64_t limit_ms = signals_later(b->deadline_ms, signals_after(CTL_ANSWER_MS));
@@ -130,8 +136,9 @@ static int update_ready(const struct barrier *b, struct census *c)
     return err;
 }
 
-/* -ECANCELED: the member's file is lost. The barrier may have opened for it meanwhile, and arriving again would put it one round
- * behind the others. */
+/* Creates this process's member file, unless it exists already. Returns -ECANCELED if the file has
+ * been lost. It is not created again, because the barrier may have opened meanwhile, and this
+ * process would then be one round behind the others. */
 static int arrive(struct barrier *b)
 {
     if (files_holds_znode(b->member, b->o->path)) {
@@ -141,7 +148,8 @@ static int arrive(struct barrier *b)
         int err = files_reach_server(b->o->path);
         return err || files_holds_znode(b->member, b->o->path) ? err : -ECANCELED;
     }
-    /* A create that a silent server has received cannot be interrupted, and a read can. */
+    /* Test the server with a read first. If the server does not reply, a read can be interrupted,
+     * but a create that has been sent cannot. */
     int err = b->deadline_ms == CTL_NEVER ? 0 : files_ask_server(b->o->path);
     if (err) {
         return err;
@@ -160,7 +168,8 @@ static int arrive(struct barrier *b)
     return err;
 }
 
-/* The steps return 1 when they are done, 0 to wait for a change, or -errno. */
+/* Each step_ function returns 1 when it is done, 0 if the caller should wait for a change and call
+ * it again, or -errno. */
 static int step_enter(struct barrier *b)
 {
     struct census c = { 0 };
@@ -182,7 +191,7 @@ static int step_enter(struct barrier *b)
     return 1;
 }
 
-/* Only a server can tell whether the member's file has lasted. */
+/* Checks that this process's member file still exists, which needs a round trip to a server. */
 static int step_confirm(struct barrier *b)
 {
     int err = files_reach_server(b->o->path);
@@ -206,7 +215,8 @@ static int step_leave(struct barrier *b)
     return err && err != -ENOENT ? err : 1;
 }
 
-/* Any error but a call that the deadline has interrupted has been reported. */
+/* Prints that the wait has timed out, and returns the exit status. The caller has already printed
+ * `err`, unless it is the -EINTR of a call that the deadline interrupted. */
 static int give_up(const struct barrier *b, int err)
 {
     if (err == -EINTR) {
@@ -218,7 +228,8 @@ static int give_up(const struct barrier *b, int err)
     return CTL_EXIT_TIMEOUT;
 }
 
-/* Returns 0, or the exit status. */
+/* Repeats the function `step` until it is done. Returns 0 then, or an exit status after a failure,
+ * a signal or the deadline. */
 static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t deadline_ms)
 {
     b->deadline_ms = deadline_ms;

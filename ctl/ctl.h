@@ -3,28 +3,34 @@
 #define CTL_CTL_H
 
 /*
- * zkfsctl: configuration, locks, registrations and queues, done with file operations and inotify on a mount. It has no
- * ZooKeeper client. Any call on a mount can block while the daemon is frozen, so a process that must keep a
- * deadline makes none: it leaves them to another process (supervisor.h, register.c, status.c). watchdog.h limits the other waits.
+ * zkfsctl provides configuration rollouts, locks, service registration and queues. It has no
+ * ZooKeeper client, and works entirely through file operations and inotify on a zkfs mount.
  *
- * The layers, lowest first; tests/lint-arrows checks them. The subcommands in this directory may use all of them.
+ * Any call on a mount can block while the daemon is frozen. A process that must meet a deadline
+ * therefore leaves those calls to another process (see supervisor.h, register.c and status.c).
+ * watchdog.h limits the other waits.
  *
- *      core/       pure decisions
- *      base/       files, inotify, messages, signals, child processes
- *      supervise/  runs a user's command, passes signals and the terminal to it, and ends its processes
+ * The code has the following layers, lowest first, which tests/lint-arrows enforces. The
+ * subcommands in this directory may use all of them.
+ *
+ *      core/       makes decisions, without any I/O
+ *      base/       wraps files, inotify, messages, signals and child processes
+ *      supervise/  runs a user's command, forwards signals and the terminal, and terminates it
  *      install/    renders, checks and installs a local copy, and rolls it back
  *      publish/    stores a value by compare-and-set, and keeps its history
  *
- * Functions return 0 or -errno unless they say otherwise. Times are those of clock_boot_ms.
+ * Functions return 0 or -errno unless their comments say otherwise. Times come from clock_boot_ms.
  */
 #include <stdbool.h>
 
 #include "ctl/base/program.h"
 
-/* Whether --once leaves its target to a follower's reload. It makes no call on the mount, which a rollback must not need. */
+/* Returns true if `follow --once` should leave the local file (--to) alone, because a running
+ * follower is in the middle of a reload. This function does not access the mount, since a rollback
+ * must work without the mount. */
 bool ctl_follow_yields(const struct ctl_options *o);
 
-/* Each returns the exit status. */
+/* Each of these functions runs one subcommand and returns its exit status. */
 int ctl_follow(const struct ctl_options *o);
 int ctl_wait(const struct ctl_options *o);
 int ctl_publish(const struct ctl_options *o);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zkfsctl publish: stores a value, waits for its rollout, and restores the previous value if a host rejects it.
- * core/publish_sm.h decides. This file performs the operations, and prints the result.
+ * Implements `zkfsctl publish`, which stores a value, waits for its rollout, and restores the
+ * previous value if a host rejects the new one. The state machine in core/publish_sm.h makes the
+ * decisions. This file performs the operations and prints the result.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,23 +37,26 @@ struct publisher {
     struct publish sm;
     enum publish_event last_event;
     struct place file, history_dir, group_dir;
-    struct directory directory;   /* if the source is a directory */
-    struct history history;       /* with --history */
-    struct group group;           /* with --group */
-    struct monitor monitor;       /* with --group */
-    int history_lock, group_lock; /* -1: not held */
-    mode_t source_mode;           /* with the file type; 0: unknown */
-    int64_t deadline_ms;          /* starts again before and after each wait for the hosts */
+    struct directory directory;   /* used only if the source is a directory */
+    struct history history;       /* used only with --history */
+    struct group group;           /* used only with --group */
+    struct monitor monitor;       /* used only with --group */
+    int history_lock, group_lock; /* locked descriptors, or -1 */
+    mode_t source_mode; /* the source's st_mode, including the file type, or 0 if unknown */
+    /* When --timeout expires; reset before and after each wait for the hosts. */
+    int64_t deadline_ms;
 };
 
-/* ---- the input: each function returns an exit status ------------------------------------------------------------------- */
+/* ---- the input: each function returns an exit status ----------------------------------------- */
 
-/* Reads a local file, a pipe, or the latest value of a file on a mount. A missing file is empty if it is optional. */
+/* Reads a local file, a pipe, or the latest value of a file on a mount. If is_optional is true, a
+ * missing file counts as empty. */
 static int read_input(const char *name, bool is_optional, struct file_value *out)
 {
     char *path = files_absolute(name);
     if (files_check_mount(path) == 0) {
-        (void)place_sync(path); /* a mount without a server still has its cache */
+        /* Ignore errors, since a mount without a server can still serve its cache. */
+        (void)place_sync(path);
     }
     int fd = strcmp(name, "-") == 0 ? dup(STDIN_FILENO) : open(name, O_RDONLY | O_CLOEXEC);
     int err = fd < 0 ? -errno : files_read(fd, &out->bytes, STORE_BYTES_MAX);
@@ -75,8 +79,9 @@ static mode_t read_mode(const char *name)
     return result == 0 ? st.st_mode : 0;
 }
 
-/* The source may be a new directory on a mount that has not heard of it yet. A directory on
- * standard input has no name to read it by, so its mode counts as unknown. */
+/* Returns the st_mode of the source, or 0 if it is unknown. If the source is missing on a mount,
+ * syncs and tries again, because the mount may not have seen a new directory yet. A directory on
+ * standard input gives 0, because it has no path through which it could be read. */
 static mode_t read_source_mode(const char *name)
 {
     mode_t mode = read_mode(name);
@@ -93,7 +98,8 @@ static bool publishes_directory(const struct publisher *p)
     return S_ISDIR(p->source_mode);
 }
 
-/* As for a file, a base that is missing or /dev/null counts as empty. */
+/* Reads the --base of a directory. A base that is missing or is /dev/null counts as empty, as it
+ * does when a file is published. */
 static int read_directory_base(const char *name, struct file_value *out)
 {
     if (read_source_mode(name) == 0 || strcmp(name, "/dev/null") == 0) {
@@ -216,7 +222,9 @@ static mode_t read_published_mode(const struct publisher *p)
     return err ? 0 : found.mode & 0777;
 }
 
-/* --mode does not change an existing file, but a user who gives it relies on the file's mode. */
+/* Checks --mode against a file that already exists. The option does not change such a file, but the
+ * user relies on that mode. So warn if the file is more widely readable, and fail if the mount
+ * stores no modes. */
 static int check_existing_mode(const struct publisher *p)
 {
     int wanted = p->o->access.mode;
@@ -245,14 +253,15 @@ static int begin_file(struct publisher *p)
     return status ? status : check_existing_mode(p);
 }
 
-/* The places come first, so that a mistyped command fails before it reads a large tree. */
+/* Checks the paths on the mount before it reads the source directory, so that a mistyped command
+ * fails without reading a large tree. */
 static int begin_directory(struct publisher *p)
 {
     int status = find_places(p);
     return status ? status : read_directory_inputs(p);
 }
 
-/* ---- the operations ---------------------------------------------------------------------------------------------------- */
+/* ---- the operations -------------------------------------------------------------------------- */
 
 static enum publish_event event_of(int err)
 {
@@ -265,7 +274,7 @@ static enum publish_event event_of(int err)
     return store_is_outage(err) ? PUBLISH_ON_OUTAGE : PUBLISH_ON_ERROR;
 }
 
-/* Returns the event for the result of an operation, and prints its error. */
+/* Converts the result of an operation into an event for the state machine, and prints any error. */
 static enum publish_event conclude(int err, const char *verb, const char *path)
 {
     return event_of(store_report(verb, path, err));
@@ -279,7 +288,7 @@ static enum publish_event blame_history(enum publish_event event)
 static void unlock(int *lock)
 {
     if (*lock >= 0) {
-        flock(*lock, LOCK_UN); /* unlike close, it returns when the lock is free */
+        flock(*lock, LOCK_UN); /* unlike close, LOCK_UN returns only when the lock is free */
         close(*lock);
     }
     *lock = -1;
@@ -302,7 +311,8 @@ static enum publish_event lock_directory(const char *dir, int64_t deadline_ms, i
             return PUBLISH_ON_STOP;
         }
     }
-    /* A publisher that fails removes the directory that it has created. */
+    /* -ENOENT counts as a conflict, because another publisher that fails removes the directory that
+     * it created. */
     return conclude(err == -ENOENT ? -ESTALE : err, "lock", dir);
 }
 
@@ -321,7 +331,8 @@ static enum publish_event check_followers(const struct publisher *p)
     return PUBLISH_ON_NO_VERDICT;
 }
 
-/* Without the group's lock, a publisher could replace another's bad value, and later restore that. */
+/* With --group, checks that the group has followers and locks its directory. Without that lock,
+ * this publisher could replace another publisher's bad value, and later restore that bad value. */
 static enum publish_event join(struct publisher *p)
 {
     if (!p->o->group) {
@@ -343,7 +354,8 @@ static enum publish_event load_history(struct publisher *p)
     return blame_history(event);
 }
 
-/* The grant of the history's lock has the effect of a sync. */
+/* Reads the current value, and the history if there is one. With a history no sync is needed,
+ * because acquiring the history's lock has the same effect. */
 static enum publish_event load(struct publisher *p)
 {
     struct publish_round *round = &p->sm.round;
@@ -364,7 +376,8 @@ static enum publish_event load(struct publisher *p)
     return signals_stop() ? PUBLISH_ON_STOP : event;
 }
 
-/* The mode of a pipe or a terminal says nothing about the value that comes through it. */
+/* Warns if the new file is more widely readable than its source. Only a regular source file counts,
+ * since the mode of a pipe or a terminal says nothing about the value. */
 static void warn_if_exposed(const struct publisher *p)
 {
     if (p->o->access.mode >= 0 || !S_ISREG(p->source_mode) || !say_has_terminal()) {
@@ -418,7 +431,9 @@ static enum publish_event save(struct publisher *p)
     return blame_history(event_of(history_save(&p->history, &p->sm.round)));
 }
 
-/* The history would be denied too, and its error would name the wrong file. */
+/* Saves the history before the value is stored. Write access to the published file is checked
+ * first. Otherwise the history would be denied too, and the error message would name the wrong
+ * file. */
 static enum publish_event prepare(struct publisher *p)
 {
     if (!publish_needs_store(&p->sm)) {
@@ -504,7 +519,8 @@ static enum publish_event await_rollout(struct publisher *p)
     return status ? PUBLISH_ON_STOP : PUBLISH_ON_OK;
 }
 
-/* Ignores --hosts, since the failed value may have taken a host down. */
+/* Waits until the hosts have applied the restored value. --hosts is ignored here, since the failed
+ * value may have taken a host down. */
 static enum publish_event await_restore(struct publisher *p)
 {
     struct rollout r = { .output = ROLLOUT_PRINT_UNAPPLIED };
@@ -549,7 +565,7 @@ static enum publish_event perform(struct publisher *p)
     return PUBLISH_ON_STOP;
 }
 
-/* ---- the result -------------------------------------------------------------------------------------------------------- */
+/* ---- the result ------------------------------------------------------------------------------ */
 
 static const char *describe_effect(const struct publish *sm)
 {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zkfsctl register: lists an instance while its command runs and is healthy.
+ * Implements `zkfsctl register`, which registers a service instance while its command is running
+ * and healthy.
  *
- * A child, the lister, runs the health checks and holds the znode. zkfsctl itself makes no call on the mount once the command
- * runs, so it can stop the command while the daemon is frozen.
+ * A child process, the lister, runs the health checks and keeps the instance's znode alive. The
+ * parent does not access the mount once the command runs, so it can stop the command even while the
+ * mount's daemon is frozen.
  */
 #include <errno.h>
 #include <signal.h>
@@ -26,18 +28,20 @@
 
 enum { UNLIST_WAIT_MS = 2000, FIRST_TRY_WAIT_MS = 2000, FIRST_TRY_POLL_MS = 5 };
 
-/* How far the lister's first try has got. It is in memory that both processes share. */
+/* The progress of the child process's first attempt to register the instance. The value is in
+ * memory that the parent and the child share. */
 enum first_try { FIRST_TRY_PENDING, FIRST_TRY_NAME_TAKEN, FIRST_TRY_DONE };
 static volatile enum first_try *first_try;
 
-/* ---- the lister -------------------------------------------------------------------------------------------------------- */
+/* ---- the child that registers the instance --------------------------------------------------- */
 
 static void say_name_taken(const char *dir, const char *name)
 {
     say("cannot register in %s: another instance has the name %s; use --name", dir, name);
 }
 
-/* The mount waits for a name that is taken, in case its holder is a session that is about to expire. */
+/* If another instance has the name, tells the user that the registration will wait. The mount waits
+ * for such a name in case its owner is a session that is about to expire. */
 static void note_wait(const char *dir, const char *path)
 {
     if (files_check_session(dir) == 0 && access(path, F_OK) == 0) {
@@ -49,7 +53,7 @@ static void note_wait(const char *dir, const char *path)
     }
 }
 
-/* Returns the descriptor that holds the znode, or -errno. */
+/* Registers the instance. Returns the descriptor that keeps its znode alive, or -errno. */
 static int list_instance(const struct ctl_options *o, const char *name)
 {
     struct buf line = BUF_EMPTY;
@@ -77,7 +81,8 @@ static int list_instance(const struct ctl_options *o, const char *name)
     return fd;
 }
 
-/* Counts the failed checks in a row. Returns whether this one has succeeded. */
+/* Runs the health check, and returns true if it succeeded. *failures counts the consecutive failed
+ * checks. */
 static bool check_health(const struct ctl_options *o, bool is_listed, int64_t *failures)
 {
     const struct script_job job = { .kind = COMMAND_HEALTH,
@@ -98,7 +103,8 @@ static bool check_health(const struct ctl_options *o, bool is_listed, int64_t *f
     return *failures == 0;
 }
 
-/* Waits until the next health check, or without one until the entry may be lost. */
+/* Waits until the next health check is due. Without --health, waits until the instance's znode may
+ * have been lost. */
 static void await_change(const struct ctl_options *o, struct monitor *m, const char *name,
                          int entry)
 {
@@ -123,10 +129,11 @@ static int keep_listed(const struct ctl_options *o, const char *name)
     int entry = -1;
     bool was_listed = false;
     int64_t failures = 0;
-    (void)monitor_init(&monitor); /* without it the entry is polled */
+    (void)monitor_init(&monitor); /* if inotify is unavailable, the instance's znode is polled */
     while (!signals_stop()) {
         bool is_healthy = check_health(o, entry >= 0, &failures);
-        /* Only a successful check lists the instance, also after its entry was lost. */
+        /* The instance is registered only after a successful health check, even if its znode was
+         * merely lost. */
         bool must_change =
             is_healthy ? !files_holds_znode(entry, o->path) : failures >= o->failures;
         if (!signals_stop() && must_change) {
@@ -142,12 +149,12 @@ static int keep_listed(const struct ctl_options *o, const char *name)
     }
     if (entry >= 0) {
         close(entry);
-        (void)files_reach_server(o->path); /* its reply follows that of the delete */
+        (void)files_reach_server(o->path); /* wait for the delete, since replies arrive in order */
     }
     return 0;
 }
 
-/* ---- the command ------------------------------------------------------------------------------------------------------- */
+/* ---- the command ----------------------------------------------------------------------------- */
 
 static void stop_lister(struct child *lister)
 {
@@ -161,7 +168,8 @@ static void stop_lister(struct child *lister)
     child_release(lister);
 }
 
-/* A short command can end before its registration is refused. */
+/* Waits briefly for the first attempt to register. A short command could otherwise exit before
+ * zkfsctl learns that the registration was refused. */
 static void await_first_try(struct child *lister)
 {
     int64_t deadline_ms = signals_after(FIRST_TRY_WAIT_MS);
@@ -170,8 +178,9 @@ static void await_first_try(struct child *lister)
     }
 }
 
-/* Passes on all signals but the first stop signal, until the command (NULL: none) exits or the deadline comes. With a lister it
- * also returns when that ends, and at a stop signal. */
+/* Forwards signals to the command, which may be NULL, until it exits or the deadline passes. The
+ * first signal that requests an exit is withheld. If `lister` is not NULL, the function also
+ * returns when that child exits or such a signal arrives. */
 static void attend(struct command *command, const struct child *lister, int64_t deadline_ms)
 {
     static bool has_withheld_stop;
@@ -253,7 +262,8 @@ int ctl_register(const struct ctl_options *o)
     }
     int err = files_is_read_only(o->path) ? -EROFS : files_make_directory(o->path);
     if (!err && o->health && files_check_session(o->path) == 0 && files_is_unreadable(o->path)) {
-        (void)files_undo_if_denied(o->path, -EACCES); /* the first try may be long in coming */
+        /* Clean up now, since the first successful health check may take a long time. */
+        (void)files_undo_if_denied(o->path, -EACCES);
     }
     int status = is_refusal(o->path, err) ? say_cannot("register in", o->path, err) : run(o, name);
     free(name);

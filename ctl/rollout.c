@@ -20,8 +20,8 @@ enum { PROGRESS_MS = 250 };
 struct tally {
     struct rollout_counts counts;
     bool is_replaced;
-    struct buf lines; /* for each host a byte with its state, its text, and a NUL */
-    int strays;       /* how many undecided hosts follow another source */
+    struct buf lines; /* for each host: one byte with its state, its line of output, and a NUL */
+    int strays;       /* the number of hosts without a result that follow a different source path */
     struct report first_stray;
 };
 
@@ -83,8 +83,9 @@ static enum report_state state_of_host(const struct content *hosts, const char *
     return REPORT_NONE;
 }
 
-/* A host that the version took down has no entry any more. Its turn remains. A host can also have joined and begun its turn since
- * hosts was read; an event then follows. */
+/* Counts the hosts that appear in GROUP/turns but not in `hosts`. If the version took a host down,
+ * its file in GROUP/hosts is gone, and the host counts as failed. A host that has joined since
+ * `hosts` was read counts as pending, and an inotify event will cause a recount. */
 static void count_turns(struct tally *t, const struct group *g, const struct content *turns,
                         const struct content *hosts, const char *version)
 {
@@ -135,7 +136,8 @@ static bool is_replaced(const struct rollout *r, const struct content *source, i
     return r->expects_directory || !file_value_has_bytes(r->expected, &source->entries[0].bytes);
 }
 
-/* Returns the path that could not be read, or NULL. */
+/* Reads the source and the group, and counts the hosts' results in `t`. Returns the path that could
+ * not be read, or NULL. */
 static const char *count(const struct rollout *r, struct tally *t, int *err)
 {
     const struct ctl_options *o = r->o;
@@ -175,7 +177,8 @@ static const char *count(const struct rollout *r, struct tally *t, int *err)
     return unreadable;
 }
 
-/* printed has the hash of each line so far. */
+/* Prints the hosts' results that have not been printed yet. `printed` holds the hash of each line
+ * printed so far. */
 static void print_hosts(const struct rollout *r, const struct tally *t, bool is_end,
                         struct buf *printed, struct progress *progress)
 {
@@ -205,7 +208,8 @@ static void print_hosts(const struct rollout *r, const struct tally *t, bool is_
     buf_fini(&text);
 }
 
-/* Explains a wait that would otherwise last until the timeout without a word. */
+/* Warns that some hosts follow a different source path. Without this warning, the wait would last
+ * until the timeout with no explanation. */
 static void warn_of_strays(const struct rollout *r, const struct tally *t,
                            struct progress *progress)
 {

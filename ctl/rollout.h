@@ -2,7 +2,8 @@
 #ifndef CTL_ROLLOUT_H
 #define CTL_ROLLOUT_H
 
-/* Waits until the followers of a group have decided on a version, for wait and publish. */
+/* Waits until the hosts of a group have applied or rejected a version. `zkfsctl wait` and `zkfsctl
+ * publish` use this module. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -10,39 +11,44 @@
 #include "ctl/core/file_value.h"
 #include "ctl/group.h"
 
-/* Which hosts get a line on standard output. */
+/* Selects which hosts' results are printed on standard output, and when. */
 enum rollout_output {
     ROLLOUT_PRINT_AT_END,
-    ROLLOUT_PRINT_AT_ONCE,   /* each host when it has decided, and the others at the end */
-    ROLLOUT_PRINT_UNAPPLIED, /* the same, without the hosts that have applied the version */
+    /* Print each host as soon as it has a result, and the remaining hosts at the end. */
+    ROLLOUT_PRINT_AT_ONCE,
+    /* Like ROLLOUT_PRINT_AT_ONCE, but omit the hosts that have applied the version. */
+    ROLLOUT_PRINT_UNAPPLIED,
 };
 
 struct rollout_counts {
     int hosts, applied, pending;
-    int rejected; /* refused, failed or held */
+    int rejected; /* hosts in the state REPORT_REFUSED, REPORT_FAILED or REPORT_HELD */
 };
 
 struct rollout {
-    const struct ctl_options *o; /* has the paths of the source and the group */
+    const struct ctl_options *o; /* provides the paths of the source and the group */
     const struct group *group;
     struct monitor *monitor;
-    const struct file_value *expected; /* NULL: whatever the source has */
-    bool expects_directory;            /* expected is encoded as in core/dir_value.h */
+    /* The value that the source must have, or NULL to accept any value. */
+    const struct file_value *expected;
+    bool expects_directory; /* `expected` is a directory, encoded as in core/dir_value.h */
     int64_t hosts_min;
     enum rollout_output output;
     struct rollout_counts counts; /* set by rollout_await */
 };
 
 enum rollout_end {
-    ROLLOUT_COUNTED,    /* the hosts have decided, the time is up, or a stop signal was received */
+    /* All hosts have a result, the deadline has passed, or a signal requested an exit. */
+    ROLLOUT_COUNTED,
     ROLLOUT_REPLACED,   /* the source does not have the expected value */
-    ROLLOUT_UNREADABLE, /* the cause has been printed */
+    ROLLOUT_UNREADABLE, /* the source or the group could not be read; the error has been printed */
 };
 
 enum rollout_end rollout_await(struct rollout *r, int64_t deadline_ms);
-/* Returns the exit status of wait for the counts, and prints the reason unless it is 0. */
+/* Returns the exit status of `zkfsctl wait` for r->counts. Unless the status is 0 or stands for a
+ * signal, also prints the reason. */
 int rollout_conclude(const struct rollout *r);
-/* Lets all hosts try a refused or failed version again. */
+/* Writes to GROUP/retry, which makes all hosts try a refused or failed version again. */
 int rollout_retry(const struct group *g);
 
 #endif

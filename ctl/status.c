@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkfsctl status: the health of mounts. A child probes each, all at once, so that a frozen daemon delays only that child. */
+/* Implements `zkfsctl status`, which prints the health of mounts. Each mount is probed by its own
+ * child process, all in parallel, so that a frozen daemon delays only that child. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -22,7 +23,7 @@
 #include "ctl/base/signals.h"
 #include "ctl/ctl.h"
 
-/* From best to worst. */
+/* The health states of a mount, ordered from best to worst. */
 enum health {
     HEALTH_HEALTHY,
     HEALTH_STALE,
@@ -43,7 +44,8 @@ static const struct {
     { "unavailable", CTL_EXIT_UNAVAILABLE },
 };
 
-/* In memory that is shared with the probe, which updates it before each call that may never return. */
+/* The result of probing one mount. It is in memory shared with the probing child, which updates it
+ * before each call that may never return. */
 struct finding {
     enum health health;
     char reason[128];
@@ -52,12 +54,12 @@ struct finding {
     char cache[16];
     char cache_age_s[24];
     char lock_dir[PATH_MAX];
-    long long last_contact_s; /* -1: unknown, as the next four */
+    long long last_contact_s; /* this field and the next four are -1 if unknown */
     long long unregistered_services;
     long long sessions_lost;
     long long locks_lost;
     long long saves_dropped;
-    int64_t round_trip_us; /* 0: none was made */
+    int64_t round_trip_us; /* 0 if no round trip was measured */
 };
 
 struct probe {
@@ -104,7 +106,8 @@ static long long find_metric(const char *stats, const char *name)
     return value;
 }
 
-/* A daemon of an earlier release lacks some of them. */
+/* Copies metrics from .zk/stats into `f`. A daemon of an earlier release lacks some of the metrics,
+ * and their fields become -1. */
 static void copy_metrics(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;
@@ -118,8 +121,9 @@ static void copy_metrics(const char *path, struct finding *f)
     free(stats);
 }
 
-/* acl_err is from reading the ACL, which is never cached, so it also shows one that has changed under the mount. A session may see
- * the ACL and still not read, which only an open shows. */
+/* Returns true if the znode's ACL denies the mount read access. acl_err is the result of reading
+ * the ACL, which is never cached and so reveals recent changes. The directory is also opened,
+ * because a session may be allowed to see the ACL but not to read the znode. */
 static bool is_denied(const char *path, int acl_err)
 {
     struct stat st;
@@ -136,9 +140,11 @@ static bool is_denied(const char *path, int acl_err)
 static void examine(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;
-    char state[32] = "connected"; /* if only a subdirectory is visible, the round trip decides */
+    /* If .zk/session is not visible, assume a connection and let the round trip test it. */
+    char state[32] = "connected";
     struct statfs fs;
-    int err = statfs(path, &fs) == 0 ? 0 : -errno; /* the daemon answers this from memory */
+    /* The daemon replies to statfs without contacting a server. */
+    int err = statfs(path, &fs) == 0 ? 0 : -errno;
     if (!err) {
         set_health(f, HEALTH_STALE, "the server does not answer");
         err = files_read_session(path, &text);
@@ -205,7 +211,8 @@ static int run_probes(struct probe *probes, size_t count, int64_t timeout_ms)
             return forked;
         }
         if (forked == 0) {
-            /* It may be stuck beyond SIGKILL, and must not keep the caller's pipes open. */
+            /* The child may get stuck so that even SIGKILL does not end it, so it must not keep the
+             * caller's pipes open. */
             for (int fd = 0; fd <= STDERR_FILENO; fd++) {
                 close(fd);
             }
@@ -224,7 +231,7 @@ static int run_probes(struct probe *probes, size_t count, int64_t timeout_ms)
     return 0;
 }
 
-/* ---- output ------------------------------------------------------------------------------------------------------------ */
+/* ---- output ---------------------------------------------------------------------------------- */
 
 static void print_text(struct buf *out, const char *before, const char *text,
                        enum words_syntax syntax)
@@ -259,7 +266,8 @@ static void print_line(struct buf *out, const struct probe *p)
     if (f->saves_dropped > 0) {
         buf_printf(out, ", dropped saves: %lld", f->saves_dropped);
     }
-    /* Scripts may expect a healthy mount's line to end with the round trip. They have --json. */
+    /* Print the lock directory only on a terminal. Scripts may expect a healthy mount's line to end
+     * with the round trip time, and can get the directory from --json. */
     if (f->lock_dir[0] && isatty(STDOUT_FILENO)) {
         print_text(out, ", lock directory ", f->lock_dir, WORDS_TERMINAL);
     }
@@ -351,7 +359,7 @@ static int print_findings(const struct ctl_options *o, const struct probe *probe
     return err ? say_cannot("write", "standard output", err) : healths[worst].status;
 }
 
-/* ---- which mounts ------------------------------------------------------------------------------------------------------ */
+/* ---- which mounts ---------------------------------------------------------------------------- */
 
 static void add_probe(struct buf *array, const char *path)
 {

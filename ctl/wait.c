@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zkfsctl wait: reports what each follower of a group has made of the present version. */
+/* Implements `zkfsctl wait`, which prints whether each host of a group has applied the current
+ * version. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
@@ -11,8 +12,9 @@
 #include "ctl/ctl.h"
 #include "ctl/rollout.h"
 
-/* A lock makes the mount show all that the ensemble has committed, such as a change that the caller made through another
- * client. A caller that may not lock gets what its server has. */
+/* Makes the mount show everything that the ensemble has committed, such as a change that the caller
+ * made through another client. Locking GROUP/retry has that effect, and so does writing it for
+ * --retry. If the caller may not take the lock, it sees only what the mount's server has. */
 static int catch_up(const struct ctl_options *o, const struct group *g, int64_t deadline_ms)
 {
     int fd = open(g->retry, (o->retry ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
