@@ -7,8 +7,9 @@
 
 #include "common/assert.h"
 
-/* What a step needs beside its path and bytes, and what a create needs beside that and the text of
- * its ACL. The second number has room for a stored mode and a short default ACL. */
+/* Estimated overheads in a multi request. STEP_BYTES is what each operation needs besides its path
+ * and data. CREATE_BYTES is what a create needs in addition, not counting the text of its ACL; it
+ * leaves room for a stored mode and a short default ACL. */
 enum { STEP_BYTES = 48, CREATE_BYTES = 112 };
 
 static void put_mzxid(const struct dir_entry *e, const char *verb, struct buf *out)
@@ -38,8 +39,8 @@ static void put_contents(const struct dir_update *u, const struct dir_entry *e, 
     buf_append_str(out, "\n");
 }
 
-/* Returns the group that a new entry gets without an `owner` line. A new directory inherits the
- * set-gid bit, so the nearest directory that exists decides. */
+/* Returns the group that a new entry gets if the update has no `owner` line for it. A new directory
+ * inherits the set-gid bit, so the nearest existing ancestor determines the group. */
 static gid_t predict_group(const struct dir_update *u, const struct dir_entry *e)
 {
     const struct dir_entry *stored = NULL;
@@ -50,8 +51,9 @@ static gid_t predict_group(const struct dir_update *u, const struct dir_entry *e
     return above->mode & S_ISGID ? above->group : u->creator.group;
 }
 
-/* Returns the mode for an entry that belongs to its creator instead of the wanted owner. Under
- * another group, the group and the others get only the permissions that both had. */
+/* Returns the mode for an entry that will belong to its creator instead of the wanted owner. If the
+ * entry also gets a different group, the group and other users keep only the permissions that both
+ * of them had. */
 static mode_t narrow_mode(const struct dir_update *u, const struct dir_entry *e)
 {
     const struct protection *p = &e->protection;
@@ -75,7 +77,8 @@ static void put_creation(const struct dir_update *u, const struct dir_entry *e, 
         buf_printf(out, "acl %.*s\n", len, line);
         line += len;
     }
-    /* On a mount without -o posix, one of those entries carries the stored owner. */
+    /* On a mount without -o posix, one of the ACL entries above already carries the stored
+     * owner. */
     bool needs_owner = p->user != DIR_UPDATE_NO_USER && !p->has_metadata;
     if (needs_owner && u->creator.user == 0) {
         buf_printf(out, "owner %u %u\n", (unsigned)p->user, (unsigned)p->group);
@@ -93,8 +96,9 @@ static void put_creation(const struct dir_update *u, const struct dir_entry *e, 
     }
 }
 
-/* The top is checked first, so that another publisher's transaction causes ESTALE and no other
- * error. The deletions follow from the bottom up, because a name can change its type. */
+/* The update checks the top directory first, so that a concurrent transaction of another publisher
+ * causes ESTALE and no other error. The deletions come next, children first, because a name may be
+ * created again with another type. */
 void dir_update_format(const struct dir_update *u, struct buf *out)
 {
     zk_assert(u->name || (u->from->count > 0 && u->to->count > 0));
@@ -135,7 +139,7 @@ size_t dir_update_estimate_bytes(const struct dir_value *from, const struct dir_
     size_t bytes = 0;
     for (size_t i = 0; i < from->count; i++) {
         const struct dir_entry *old = &from->entries[i];
-        /* A directory can need a second step, which changes its mzxid. */
+        /* A directory can need an extra operation, which changes its mzxid. */
         size_t steps = (size_t)old->is_directory + (dir_value_find(to, old) == NULL);
         bytes += steps * (STEP_BYTES + top_len + strlen(old->path));
     }

@@ -2,8 +2,9 @@
 #ifndef CTL_CORE_DIR_UPDATE_H
 #define CTL_CORE_DIR_UPDATE_H
 
-/* Writes the list for .zk/update (docs/reference/update.md) that turns one version of a directory
- * into another. Pure. */
+/* Builds the list of operations that turns one version of a directory into another. The caller
+ * writes the list to .zk/update, which applies it as one transaction (docs/reference/update.md).
+ * This module does no I/O. */
 #include <sys/types.h>
 
 #include "ctl/core/dir_value.h"
@@ -14,27 +15,30 @@ struct dir_creator {
     gid_t group;
 };
 
-/* An entry with this user gets the owner and the group of any new file of its creator. */
+/* If this value is an entry's user, the list sets no owner, so the entry gets the same owner and
+ * group as any other file that the creator makes. */
 #define DIR_UPDATE_NO_USER ((uid_t)-1)
 
 struct dir_update {
-    /* The stored version, which may be missing. The list fails if an entry has another mzxid. */
+    /* The stored version, which may be a missing directory. The update fails if a znode no longer
+     * has the mzxid that is recorded here. */
     const struct dir_value *from;
-    /* The new version, which may be missing. An entry that from lacks is created with its
-     * protection. Only root can choose an owner; for other users, the list narrows the mode of an
-     * entry that does not get the right group. */
+    /* The new version, which may be a missing directory. An entry that is not in `from` is created
+     * with the mode, owner and ACL that it has here. Only root can choose an owner. For other
+     * users, the mode is restricted if the entry does not get the right group. */
     const struct dir_value *to;
-    /* The directory's name, if the list is for its parent. NULL: the list is for the directory
-     * itself, and both versions exist. */
+    /* The directory's name, if the update is sent to the parent directory. It is NULL if the update
+     * is sent to the directory itself, and then both versions must exist. */
     const char *name;
     struct dir_creator creator;
-    struct protection parent; /* the mode and group of that parent, if there is a name */
+    struct protection parent; /* the parent directory's mode and group, if name is set */
 };
 
-/* Appends the list. No path may contain a newline. */
+/* Appends the list of operations to out, in the format of .zk/update. No path may contain a
+ * newline. */
 void dir_update_format(const struct dir_update *u, struct buf *out);
-/* Estimates the size of the request that turns one version into the other, generously. top_len is
- * the length of the directory's path in the ensemble. */
+/* Returns a generous estimate of the size of the ZooKeeper request that turns the version `from`
+ * into the version `to`. top_len is the length of the directory's znode path. */
 size_t dir_update_estimate_bytes(const struct dir_value *from, const struct dir_value *to,
                                  size_t top_len);
 

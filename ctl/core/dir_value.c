@@ -67,7 +67,8 @@ bool dir_entry_has_same_bytes(const struct dir_entry *a, const struct dir_entry 
     return file_value_has_bytes(&(struct file_value){ true, a->bytes }, &b->bytes);
 }
 
-/* Each entry below the top is a letter for its type, its path with a NUL, its size and bytes. */
+/* Each entry below the top directory is encoded as a letter for its type, its NUL-terminated path,
+ * its size and its bytes. */
 void dir_value_encode(const struct dir_value *d, struct file_value *out)
 {
     file_value_clear(out);

@@ -3,10 +3,13 @@
 #define CTL_CORE_ENDING_H
 
 /*
- * Decides when the processes of a command get SIGTERM and SIGKILL, and when the wait for them is over. Pure; times are
- * milliseconds, and INT64_MAX is never.
+ * Decides when the processes of a supervised command get SIGTERM and SIGKILL, and when zkfsctl
+ * stops waiting for them. This module does no I/O. Times are in milliseconds, and INT64_MAX means
+ * never.
  *
- * The lease holds the two deadlines. Under a lock, confirmations move them; any other command starts without deadlines.
+ * The deadlines for both signals are kept in a struct lease. If the command runs under a lock, each
+ * confirmation of the ZooKeeper session postpones them. Any other command starts without these
+ * deadlines.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,22 +17,24 @@
 #include "ctl/core/lease.h"
 
 struct ending_rules {
-    int64_t timeout_ms;  /* limit of the command itself */
-    bool ends_leftovers; /* what it leaves in its group at a normal exit */
-    int64_t linger_ms;   /* for those to finish first */
-    int64_t grace_ms;    /* from SIGTERM to SIGKILL, unless the lease ends sooner */
-    int64_t patience_ms; /* from SIGKILL until the wait is given up */
+    int64_t timeout_ms; /* how long the command itself may run */
+    /* Whether to terminate the processes that remain in the command's process group after the
+     * command has exited normally. */
+    bool ends_leftovers;
+    int64_t linger_ms;   /* how long leftover processes may run before they get SIGTERM */
+    int64_t grace_ms;    /* the time from SIGTERM to SIGKILL, unless the lease ends sooner */
+    int64_t patience_ms; /* how long to wait after SIGKILL before giving up */
 };
 
-/* What the caller has observed. */
+/* The state of the command's processes, as the caller has observed it. */
 enum ending_state {
     ENDING_RUNNING,
-    ENDING_EXITED,  /* the command has exited normally, and left processes */
-    ENDING_STOPPED, /* it has left processes after a stop signal, or died of a signal */
+    ENDING_EXITED,  /* the command has exited normally, but some of its processes remain */
+    ENDING_STOPPED, /* processes remain after the command was interrupted or killed by a signal */
     ENDING_GONE,    /* no process is left */
 };
 
-/* Why the first signal was due. */
+/* The reason why the command's processes are being terminated. */
 enum ending_cause {
     ENDING_NO_CAUSE,
     ENDING_BY_TIMEOUT,
@@ -46,20 +51,24 @@ struct ending {
     struct lease lease;
     enum ending_cause cause;
     bool is_lingering;
-    int64_t deadline_ms; /* of the timeout, the linger time or the patience */
+    /* When timeout_ms, linger_ms or patience_ms runs out, whichever applies now. */
+    int64_t deadline_ms;
 };
 
-/* lease is NULL for a command that holds no lock. */
+/* Initialises the state for a command that starts at now_ms. lease is NULL if the command holds no
+ * lock. */
 void ending_init(struct ending *e, const struct ending_rules *rules, const struct lease *lease,
                  int64_t now_ms);
 
-/* Makes SIGTERM due at once. It changes nothing if there already is a cause. */
+/* Starts to terminate the command, so that SIGTERM is due at once. Does nothing if the termination
+ * has already begun. */
 void ending_begin(struct ending *e, enum ending_cause cause, int64_t now_ms);
 
-/* Returns what is due. Each signal is due at most once. */
+/* Returns the action that the caller must take now. Each signal is requested at most once. */
 enum ending_action ending_step(struct ending *e, enum ending_state state, int64_t now_ms);
 
-/* When to call ending_step next, if the state does not change. */
+/* Returns the time at which to call ending_step again, if the processes' state does not change
+ * before then. */
 int64_t ending_deadline(const struct ending *e);
 
 #endif

@@ -2,14 +2,14 @@
 #ifndef CTL_CORE_FILE_VALUE_H
 #define CTL_CORE_FILE_VALUE_H
 
-/* The contents of a file that may be missing. Pure. */
+/* Holds in memory the contents of a file that may be missing. This module does no I/O. */
 #include <stdbool.h>
 
 #include "common/buf.h"
 
 enum { FILE_VALUE_PADDING = '\n' };
 
-/* All zero is a missing file, whose bytes are empty. */
+/* A file's contents. A zeroed struct stands for a missing file, which has no bytes. */
 struct file_value {
     bool exists;
     struct buf bytes;
@@ -18,9 +18,10 @@ struct file_value {
 void file_value_clear(struct file_value *v);
 void file_value_copy(struct file_value *to, const struct file_value *from);
 bool file_value_has_bytes(const struct file_value *v, const struct buf *bytes);
-/* A missing file equals nothing. */
+/* Returns true if both files exist and have the same bytes. */
 bool file_value_equals(const struct file_value *a, const struct file_value *b);
-/* Whether v is what a killed writer can leave: the written value, padded to the length of the longer value that it replaced. */
+/* Returns true if v is the value `written`, padded with newlines to the length of the longer value
+ * `replaced`. A writer leaves such a value if it is killed before it truncates the file. */
 bool file_value_is_padded(const struct file_value *v, const struct file_value *written,
                           const struct file_value *replaced);
 

@@ -5,21 +5,27 @@
 
 #include "common/assert.h"
 
-/* Not a state: the outcome decides where the pass goes on. */
+/* A placeholder in the transition table, and not a real state. follow_step replaces it with the
+ * state that outcomes[] gives for the current outcome. */
 #define FOLLOW_RESUME (FOLLOW_DONE + 1)
 
-/* What a transition does to follow.turn. */
+/* How a transition changes follow.turn, the status that the host has yet to write to its turn
+ * file. */
 enum turn_change {
     TURN_KEEP,
-    TURN_OPEN,    /* pending: the write of "running" may fail, and yet be applied */
-    TURN_OUTCOME, /* the outcome of the install */
-    TURN_NO_HOLD, /* refused, which holds no follower of any release */
+    /* Sets the status to "pending". The write of "running" that follows may be applied even if it
+     * fails, and must then be overwritten. */
+    TURN_OPEN,
+    TURN_OUTCOME, /* sets the status to the outcome of the install */
+    /* Changes "failed" to "refused", which does not block the version for followers of any
+     * release. */
+    TURN_NO_HOLD,
     TURN_CLOSE,
 };
 
 struct transition {
-    enum follow_state next;      /* 0: the event cannot occur */
-    enum follow_outcome outcome; /* 0: unchanged */
+    enum follow_state next;      /* 0 if the event cannot occur in this state */
+    enum follow_outcome outcome; /* 0 if the outcome does not change */
     enum turn_change turn;
 };
 
@@ -75,7 +81,8 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
         [FOLLOW_ON_HELD]       = { FOLLOW_FIND_OUTDATED, FOLLOW_HELD },
         [FOLLOW_ON_REJECTED]   = { FOLLOW_FIND_OUTDATED, FOLLOW_FAILED },
         ON_ERROR, ON_STOP },
-    /* Taking a turn would wake the other held hosts, which would do the same, for ever. */
+    /* A host whose version is blocked checks again without taking the group's lock. Taking the lock
+     * would wake the other blocked hosts, which would do the same, without end. */
     [FOLLOW_REVIEW_HOLD] = {
         [FOLLOW_ON_SAME]       = { FOLLOW_FIND_OUTDATED },
         [FOLLOW_ON_NONE]       = { FOLLOW_PREPARE, FOLLOW_PENDING },
@@ -102,7 +109,8 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
     [FOLLOW_INSPECT] = {
         [FOLLOW_ON_SAME]       = { FOLLOW_FIND_OUTDATED },
         [FOLLOW_ON_CHANGED]    = { FOLLOW_FIND_OUTDATED, FOLLOW_CHANGED } },
-    /* The service may have loaded the changed file, so the repaired one needs a reload. */
+    /* The service may have loaded the locally changed file, so it needs a reload once the file has
+     * been repaired. */
     [FOLLOW_INSPECT_CHANGED] = {
         [FOLLOW_ON_SAME]       = { FOLLOW_PREPARE, FOLLOW_PENDING },
         [FOLLOW_ON_CHANGED]    = { FOLLOW_FIND_OUTDATED, FOLLOW_CHANGED } },
@@ -110,7 +118,8 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
         [FOLLOW_ON_OK]         = { FOLLOW_READ_TO_ERASE },
         [FOLLOW_ON_NONE]       = { FOLLOW_REPORT },
         ON_ERROR, ON_STOP },
-    /* A read ends the watches of the earlier states, so both ways lead through them again. */
+    /* Reading the source cancels the watches that earlier states have set. Both results therefore
+     * lead through those states again. */
     [FOLLOW_READ_TO_ERASE] = {
         [FOLLOW_ON_NEW]        = { FOLLOW_PREPARE, FOLLOW_PENDING },
         [FOLLOW_ON_SAME]       = { FOLLOW_ERASE },
@@ -130,7 +139,7 @@ static const struct transition transitions[FOLLOW_DONE][FOLLOW_EVENT_COUNT] = {
 
 static const struct {
     enum report_state reported;
-    enum follow_state resumed; /* where FOLLOW_RESUME leads */
+    enum follow_state resumed; /* the state that replaces FOLLOW_RESUME for this outcome */
     enum follow_verdict verdict;
 } outcomes[] = {
     [FOLLOW_PENDING]    = { REPORT_PENDING, FOLLOW_PREPARE,         FOLLOW_VERDICT_NONE },

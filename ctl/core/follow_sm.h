@@ -3,50 +3,100 @@
 #define CTL_CORE_FOLLOW_SM_H
 
 /*
- * The decisions of zkfsctl follow. Pure.
+ * The state machine of `zkfsctl follow`, which keeps a local file up to date with a source in
+ * ZooKeeper. This module does no I/O.
  *
- * Each state names one operation. The caller performs it, and passes its result to follow_step as an event. A pass reads the
- * source anew and ends with a report, so no inotify event needs to be understood:
+ * Each state names one operation. The caller performs the operation, and passes the result to
+ * follow_step as an event. After every wake-up, the follower reads the source again and finishes by
+ * reporting its status, so it never has to interpret an inotify event:
  *
- *      record, join, read --> prepare --> [take a turn, read, check turns] --> install --> [end the turn]
- *                      |         |                              |                               |
- *                      +---------+------------------------------+-------------------------------+--> [erase] --> report
+ *   record, join, read -> prepare -> [take turn, read, check turns] -> install -> [end turn]
+ *                   |        |                            |                           |
+ *                   +--------+----------------------------+---------------------------+
+ *                                                         |
+ *                                                         +-> [erase] -> report
  *
- * The parts in brackets concern a group. Without one, TAKE_TURN yields ALONE, FIND_OUTDATED and SURVEY yield NONE, and the other
- * operations on a group yield OK.
+ * The steps in brackets apply only to a group of hosts. A host of a group installs a version only
+ * during its turn, that is, while it holds the lock on one of the group's turn files. Without a
+ * group, TAKE_TURN results in ALONE, FIND_OUTDATED and SURVEY result in NONE, and the other group
+ * operations result in OK.
  */
 #include <stdbool.h>
 
 #include "ctl/core/report.h"
 
-/* An operation that waits for a lock or uses the mount can also yield ERROR. */
+/* The operations of a follower. The comment on each state lists its possible results, which are
+ * FOLLOW_ON_ events. An operation that waits for a lock or uses the mount can also result in
+ * ERROR. */
 enum follow_state {
-    FOLLOW_RECOVER = 1, /* rolls back an install that a crash has interrupted: OK */
-    FOLLOW_RECORD,      /* writes turn into the host's last turn, unless it is REPORT_NONE: OK */
-    FOLLOW_JOIN,        /* publishes report; a host that wait cannot see must not install: OK */
-    FOLLOW_READ,        /* reads the source: NEW, SAME, UNREADABLE */
-    FOLLOW_PREPARE,     /* renders, stages and checks: OK, SAME, UNVERIFIED, REJECTED, UNWRITABLE */
-    FOLLOW_TAKE_TURN,   /* waits for the lock of a turn: OK, ALONE */
-    FOLLOW_CONFIRM,     /* makes sure that the source came from a server, not a disk cache: OK */
-    FOLLOW_READ_IN_TURN,    /* as READ */
-    FOLLOW_PREPARE_IN_TURN, /* as PREPARE; the host keeps its turn, so a busy source starves none */
-    FOLLOW_CHECK_TURNS, /* applies report_holds_version: OK, HELD, or REJECTED for its own turn */
-    FOLLOW_REVIEW_HOLD, /* applies report_still_holds, without a lock: SAME, NONE */
-    FOLLOW_ANNOUNCE,    /* publishes report, which says "running": OK */
-    FOLLOW_BEGIN_TURN,  /* writes report into the turn: OK */
-    FOLLOW_INSTALL,     /* with reload and rollback: OK, REJECTED, UNWRITABLE */
-    FOLLOW_SURVEY,      /* applies report_runs_on_all_others: OK, NONE */
-    FOLLOW_END_TURN,    /* as RECORD */
-    FOLLOW_ABORT_TURN,  /* as RECORD, after UNWRITABLE */
-    FOLLOW_INSPECT,     /* compares the installed file with what was installed: SAME, CHANGED */
-    FOLLOW_INSPECT_CHANGED, /* as INSPECT, after it has yielded CHANGED */
-    FOLLOW_FIND_OUTDATED,   /* locks a turn for which report_is_outdated holds: OK, NONE */
-    FOLLOW_READ_TO_ERASE,   /* as READ; under that lock, so that a lagging host erases nothing */
-    FOLLOW_ERASE,           /* makes that turn pending, and releases it: OK */
-    FOLLOW_REPORT,          /* releases the turn and the candidate, and publishes report: OK */
-    FOLLOW_REPORT_ERROR,    /* as REPORT, after an error; see follow_owes_outcome */
-    FOLLOW_IDLE,            /* waits for a change: OK, HANGUP */
-    FOLLOW_BACK_OFF,        /* as IDLE, but for a limited time */
+    FOLLOW_RECOVER = 1, /* Rolls back an install that a crash has interrupted. The result is OK. */
+    /* Writes the outcome of the host's last install (follow.turn) to the group's turn file, which
+     * the host locked in order to install. Does nothing if the outcome is already recorded. The
+     * result is OK. */
+    FOLLOW_RECORD,
+    /* Publishes the host's status in the group, because a host must not install anything while
+     * `zkfsctl wait` cannot see it. The result is OK. */
+    FOLLOW_JOIN,
+    FOLLOW_READ, /* Reads the source. The result is NEW, SAME or UNREADABLE. */
+    /* Renders the new version, writes it to a working file and checks it. The result is OK, SAME,
+     * UNVERIFIED, REJECTED or UNWRITABLE. */
+    FOLLOW_PREPARE,
+    /* Waits for this host's turn to install, which it gets by locking one of the group's turn
+     * files. The result is OK, or ALONE if there is no group. */
+    FOLLOW_TAKE_TURN,
+    /* Makes sure that the source came from a server, and not from the mount's disk cache. The
+     * result is OK. */
+    FOLLOW_CONFIRM,
+    /* Reads the source again, once the host holds the group's lock that lets it install. The
+     * results are the same as for FOLLOW_READ. */
+    FOLLOW_READ_IN_TURN,
+    /* Works like FOLLOW_PREPARE, but the host keeps the group's lock that lets it install. A source
+     * that changes often therefore cannot starve the host. */
+    FOLLOW_PREPARE_IN_TURN,
+    /* Checks whether the group's records of recent installs show that this version has failed
+     * (report_holds_version). The result is OK, HELD if another host's record blocks the version,
+     * or REJECTED if the failure was on this host. */
+    FOLLOW_CHECK_TURNS,
+    /* Checks, without taking a lock, whether another host's failure still blocks the version
+     * (report_still_holds). The result is SAME if the reason is unchanged, and otherwise NONE. */
+    FOLLOW_REVIEW_HOLD,
+    FOLLOW_ANNOUNCE, /* Publishes the host's status as "running". The result is OK. */
+    /* Writes the status "running" to the group's turn file, which the host has locked in order to
+     * install. The result is OK. */
+    FOLLOW_BEGIN_TURN,
+    /* Installs the version and reloads the service, and rolls back after a failure. The result is
+     * OK, REJECTED or UNWRITABLE. */
+    FOLLOW_INSTALL,
+    /* Checks with report_runs_on_all_others whether all other hosts already run the version that
+     * has failed here. The result is OK if so, and otherwise NONE. */
+    FOLLOW_SURVEY,
+    /* Records the outcome of the install for the group's other hosts, as FOLLOW_RECORD does. */
+    FOLLOW_END_TURN,
+    /* Works like FOLLOW_END_TURN, after an install that could not write to the local disk. */
+    FOLLOW_ABORT_TURN,
+    /* Checks whether the installed file still has the contents that were installed. The result is
+     * SAME or CHANGED. */
+    FOLLOW_INSPECT,
+    /* Works like FOLLOW_INSPECT, after an earlier inspection has found a local change. */
+    FOLLOW_INSPECT_CHANGED,
+    /* Finds and locks a turn file (the group's record of an install) that blocks a version which
+     * the source no longer has; see report_is_outdated. The result is OK, or NONE if there is no
+     * such file. */
+    FOLLOW_FIND_OUTDATED,
+    /* Reads the source again while the apparently outdated record of a failure is locked. This
+     * keeps a lagging host from erasing the record of a newer version. The results are the same as
+     * for FOLLOW_READ. */
+    FOLLOW_READ_TO_ERASE,
+    /* Resets the outdated record of a failure to "pending", and unlocks it. The result is OK. */
+    FOLLOW_ERASE,
+    /* Releases the group's lock that lets the host install, discards any version that was prepared
+     * but not installed, and publishes the host's status. The result is OK. */
+    FOLLOW_REPORT,
+    /* Works like FOLLOW_REPORT after an error, but the host may keep the group's lock; see
+     * follow_owes_outcome. */
+    FOLLOW_REPORT_ERROR,
+    FOLLOW_IDLE,     /* Waits for a change. The result is OK or HANGUP. */
+    FOLLOW_BACK_OFF, /* Waits for a change as FOLLOW_IDLE does, but only for a limited time. */
     FOLLOW_DONE,
 };
 
@@ -55,43 +105,52 @@ enum follow_event {
     FOLLOW_ON_NONE,
     FOLLOW_ON_ALONE,
     FOLLOW_ON_SAME,
-    FOLLOW_ON_NEW, /* the detail is the version; that of the next six is the cause */
+    /* The source has a new version, which is passed to follow_step as `detail`. For the next six
+     * events, `detail` is the cause. */
+    FOLLOW_ON_NEW,
     FOLLOW_ON_UNREADABLE,
     FOLLOW_ON_UNWRITABLE,
     FOLLOW_ON_REJECTED,
-    FOLLOW_ON_UNVERIFIED, /* --once has installed the version, and no verification has passed */
+    /* The version is already installed, for example by --once, but has not been verified. */
+    FOLLOW_ON_UNVERIFIED,
     FOLLOW_ON_HELD,
     FOLLOW_ON_CHANGED,
     FOLLOW_ON_ERROR,
     FOLLOW_ON_HANGUP,
-    FOLLOW_ON_STOP, /* in place of the operation, where follow_accepts it */
+    /* The follower is to stop. The caller sends this event instead of performing the state's
+     * operation, if follow_accepts allows it. */
+    FOLLOW_ON_STOP,
     FOLLOW_EVENT_COUNT,
 };
 
-/* What has become of the present version on this host. */
+/* What has happened on this host to the source's current version. */
 enum follow_outcome {
     FOLLOW_PENDING = 1,
     FOLLOW_RUNNING,
     FOLLOW_APPLIED,
-    FOLLOW_CHANGED,    /* it was applied, and then the installed file was changed on the host */
-    FOLLOW_REFUSED,    /* by the render or the check */
-    FOLLOW_UNWRITABLE, /* by the local disk, which may recover */
+    FOLLOW_CHANGED, /* the version was applied, but the installed file was then changed locally */
+    FOLLOW_REFUSED, /* the --render or --check script has rejected the version */
+    FOLLOW_UNWRITABLE, /* a write to the local disk has failed, and may succeed later */
     FOLLOW_FAILED,
     FOLLOW_HELD,
 };
 
-/* What an outcome means for the target, at a report. */
+/* What an outcome says about the installed file when the follower reports its status. */
 enum follow_verdict {
-    FOLLOW_VERDICT_NONE,      /* the target has another version, and this one may follow */
-    FOLLOW_VERDICT_INSTALLED, /* the pass inspects the target */
-    FOLLOW_VERDICT_REJECTED,  /* the target has another version, which --once must keep */
+    FOLLOW_VERDICT_NONE, /* The source's version is not installed, but it may be installed later. */
+    /* The source's version was installed, and the follower checks the file for local changes. */
+    FOLLOW_VERDICT_INSTALLED,
+    /* The follower has rejected the source's version, so --once must keep the installed file. */
+    FOLLOW_VERDICT_REJECTED,
 };
 
 struct follow {
     enum follow_state state;
     enum follow_outcome outcome;
-    struct report report; /* the outcome as the group sees it */
-    struct report turn;   /* what the host's last turn still lacks; REPORT_NONE: nothing */
+    struct report report; /* the status that this host publishes to its group */
+    /* The status that the host has yet to write to its turn file, which records its install for the
+     * group. The state is REPORT_NONE if there is nothing to write. */
+    struct report turn;
 };
 
 void follow_init(struct follow *f, const char *host);
@@ -100,11 +159,13 @@ bool follow_accepts(const struct follow *f, enum follow_event event);
 
 enum follow_verdict follow_verdict(const struct follow *f);
 
-/* Returns whether the host has begun a turn and has not yet recorded its outcome. The host then
- * keeps the turn's lock through FOLLOW_REPORT_ERROR, and FOLLOW_RECORD repeats the write. */
+/* Returns true if the host has begun its turn to install, and has not yet written the outcome to
+ * the turn file. The host then keeps that file locked during FOLLOW_REPORT_ERROR, and FOLLOW_RECORD
+ * retries the write. */
 bool follow_owes_outcome(const struct follow *f);
 
-/* The state must accept the event. detail is NULL for an event that has none. */
+/* Advances the state machine by one event, which the current state must accept (follow_accepts).
+ * detail is the event's version or cause, or NULL if the event has neither. */
 void follow_step(struct follow *f, enum follow_event event, const char *detail);
 
 #endif

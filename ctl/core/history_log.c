@@ -21,16 +21,19 @@ static const char *const state_names[] = {
     [HISTORY_REPLACED] = "replaced", [HISTORY_RESTORED] = "restored", [HISTORY_FOUND] = "found",
 };
 
-/* ---- text -------------------------------------------------------------------------------------------------------------- */
+/* ---- text ------------------------------------------------------------------------------------ */
 
-/* Excludes invalid UTF-8, controls, and Unicode's line separators and direction overrides. */
+/* Returns false for invalid UTF-8, control characters, and Unicode's line separators and direction
+ * overrides. */
 static bool is_printable(int32_t c)
 {
     return c >= 0x20 && !(c >= 0x7f && c <= 0x9f) && !(c >= 0x2028 && c <= 0x202e) &&
            !(c >= 0x2066 && c <= 0x2069);
 }
 
-/* Writes unprintable characters, and those in special, as \xNN. Cuts between characters. */
+/* Returns a copy of the text in which unprintable characters, and the characters in `special`, are
+ * written as \xNN. The copy is truncated to bytes_max at a character boundary. The caller frees
+ * it. */
 static char *escape(const char *text, const char *special, size_t bytes_max)
 {
     struct buf out = BUF_EMPTY;
@@ -92,7 +95,7 @@ char *history_log_name_file(const char *dir, const char *file)
     return buf_take_str(&path);
 }
 
-/* ---- entries ----------------------------------------------------------------------------------------------------------- */
+/* ---- entries --------------------------------------------------------------------------------- */
 
 void history_log_init(struct history_log *log, const char *file)
 {
@@ -123,7 +126,8 @@ static int64_t last_number(const struct history_log *log)
     return log->count > 0 ? log->entries[log->count - 1].number : 0;
 }
 
-/* The caller sets the strings. */
+/* Appends an entry, and discards the oldest entry if the log is full. The caller sets the new
+ * entry's strings. */
 static struct history_entry *add_entry(struct history_log *log, int64_t number,
                                        enum history_state state)
 {
@@ -206,7 +210,7 @@ bool history_log_is_expired(const struct history_log *log, int64_t number)
     return number <= last_number(log);
 }
 
-/* ---- the stored form --------------------------------------------------------------------------------------------------- */
+/* ---- the stored form ------------------------------------------------------------------------- */
 
 void history_log_format(const struct history_log *log, struct buf *out)
 {
@@ -275,7 +279,8 @@ static enum history_fault parse_format(const char *line)
     return format == FORMAT ? HISTORY_INTACT : HISTORY_DAMAGED;
 }
 
-/* A faulty number counts as damage, because the default could delete values that were to stay. */
+/* Parses the value of the key "keep". An invalid number counts as damage, because falling back to
+ * the default could delete values that the user wanted to keep. */
 static bool parse_keep(struct history_log *log, const char *text)
 {
     int64_t keep = history_log_parse_number(text);
@@ -286,7 +291,7 @@ static bool parse_keep(struct history_log *log, const char *text)
     return true;
 }
 
-/* Parses a line other than the first, which begins at this offset of text. */
+/* Parses any line of the log except the first. `offset` is the position of the line in `text`. */
 static bool parse_line(struct history_log *log, char *line, const struct buf *text, size_t offset)
 {
     if (log->header) {
@@ -309,7 +314,8 @@ static bool parse_line(struct history_log *log, char *line, const struct buf *te
     return true;
 }
 
-/* Returns a copy of the line at the offset, or NULL if that is unprintable or lacks its newline. */
+/* Returns a copy of the line that begins at the offset, or NULL if the line has an unprintable
+ * character or lacks its newline. */
 static char *copy_line(const struct buf *text, size_t offset)
 {
     const uint8_t *start = buf_head(text) + offset;

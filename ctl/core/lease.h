@@ -3,10 +3,14 @@
 #define CTL_CORE_LEASE_H
 
 /*
- * Decides when a command under a lock is signalled. Pure; times are milliseconds on a clock that counts suspension.
+ * Decides when a command that runs under a ZooKeeper lock must be signalled, so that it stops
+ * before the lock can be lost. This module does no I/O. Times are in milliseconds, on a clock that
+ * keeps running while the host is suspended.
  *
- * A confirmation that was requested at time t proves that the session lasts until t + T/2, where T is the session timeout
- * (docs/mount/control-files.md). Without a newer one the command gets SIGTERM at t + T/3 and SIGKILL at t + T/2.
+ * The caller regularly requests a confirmation of the session. A confirmation that was requested at
+ * time t proves that the session lasts until t + T/2, where T is the session timeout
+ * (docs/mount/control-files.md). Unless a newer confirmation arrives, the command gets SIGTERM at t
+ * + T/3 and SIGKILL at t + T/2. The phases are:
  *
  *      LEASE_HELD --> LEASE_TERMINATING --> LEASE_KILLING
  */
@@ -21,16 +25,18 @@ struct lease {
     int64_t kill_ms;
 };
 
-/* Takes in a confirmation. It changes nothing once the command has been signalled. A timeout of 0 says that the lock is lost. */
+/* Extends the lease after a confirmation of the session that was requested at asked_ms. The lease
+ * is not extended once the command has been signalled. A timeout_ms of 0 means that the lock is
+ * lost, and makes SIGKILL due at once. */
 void lease_confirm(struct lease *lease, int64_t asked_ms, int64_t timeout_ms);
 
-/* Makes SIGTERM due at once. */
+/* Gives up the lease, so that SIGTERM is due at once. */
 void lease_surrender(struct lease *lease);
 
 /* Advances the phase, and returns the signal that is due, or 0. */
 int lease_step(struct lease *lease, int64_t now_ms);
 
-/* When to call lease_step next. */
+/* Returns the time at which the caller must call lease_step again. */
 int64_t lease_deadline(const struct lease *lease);
 
 #endif

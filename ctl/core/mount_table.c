@@ -8,7 +8,8 @@
 #include "common/xalloc.h"
 #include "ctl/core/words.h"
 
-/* Returns the fifth field without its octal escapes, for the caller to free. The root is empty. */
+/* Returns the mount point, which is the fifth field of a mountinfo line, with its octal escapes
+ * decoded. The root is returned as an empty string. The caller frees the result. */
 static char *parse_mount_point(const char *line)
 {
     for (int i = 0; i < 4; i++) {

@@ -10,9 +10,9 @@
 static const char anyone[] = "world:anyone";
 static const char metadata[] = "digest:zkfs1;";
 
-/* A line SCHEME:ID:PERMISSIONS. */
+/* One line of an ACL, which has the form SCHEME:ID:PERMISSIONS. */
 struct grant {
-    const char *id; /* with its scheme; not terminated */
+    const char *id; /* points to SCHEME:ID, which is not NUL-terminated */
     size_t len;
     bool may_read;
 };
@@ -41,7 +41,8 @@ static bool is_masked(const struct grant *g)
            memcmp(g->id + g->len - 2, ":x", 2) == 0;
 }
 
-/* A missing field is 0, which admits only root. */
+/* Returns the number that follows the key in the ACL entry that stores the mode and owner. A
+ * missing field counts as 0, which gives access only to root. */
 static unsigned long parse_field(const struct grant *g, const char *key, int base)
 {
     const char *field = memmem(g->id, g->len, key, strlen(key));
@@ -110,7 +111,8 @@ bool protection_acl_is_within(const struct protection *p, const struct protectio
     return true;
 }
 
-/* Returns S_IRGRP and S_IROTH for the classes that may read the file or search the directory. An owner can always chmod. */
+/* Returns S_IRGRP if the group may read the file or search the directory, and S_IROTH if other
+ * users may. The owner is ignored, because an owner can always call chmod. */
 static mode_t admitted_classes(const struct protection *p)
 {
     mode_t mode = S_ISDIR(p->mode) ? p->mode << 2 : p->mode;
@@ -126,7 +128,7 @@ bool protection_mode_is_within(const struct protection *p, const struct protecti
         return true;
     }
     if (limit->has_metadata && !p->has_metadata) {
-        return false; /* the mode of p is only this mount's default */
+        return false; /* p has no stored mode, and shows only this mount's default */
     }
     if (p->user != limit->user && p->user != caller && p->user != 0) {
         return false;

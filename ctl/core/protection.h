@@ -2,32 +2,40 @@
 #ifndef CTL_CORE_PROTECTION_H
 #define CTL_CORE_PROTECTION_H
 
-/* Compares who may read a file or search a directory. A comparison that cannot be decided is false. Pure. */
+/* Compares modes, owners and ZooKeeper ACLs, to decide whether one file or directory is at least as
+ * well protected from readers as another. A comparison that cannot be decided returns false. This
+ * module does no I/O. */
 #include <stdbool.h>
 #include <sys/types.h>
 
 struct protection {
-    mode_t mode; /* with the file type */
+    mode_t mode; /* includes the file type */
     uid_t user;
     gid_t group;
     char *acl;         /* the text of user.zk.acl; owned */
-    bool has_metadata; /* the ACL shows the stored mode and owner */
+    bool has_metadata; /* true if the mode and owner were taken from an entry of the ACL */
 };
 
-/* A mount without -o posix shows the stored mode and owner only as an entry of the ACL. Sets the other members from that entry. */
+/* Sets the mode, user and group from the ACL entry that stores them, if there is such an entry. A
+ * mount without -o posix shows the stored mode and owner only in that entry. */
 void protection_apply_metadata(struct protection *p);
-/* Whether the server has hidden a digest of the ACL, which therefore cannot be copied. */
+/* Returns true if the server has masked a digest in the ACL. Such an ACL cannot be copied. */
 bool protection_is_masked(const struct protection *p);
-/* Returns whether the ACL restricts nobody, and stores no mode. */
+/* Returns true if the ACL grants every permission to world:anyone and has no other entry, not even
+ * a stored mode. */
 bool protection_is_open(const struct protection *p);
 /* Returns the text of an ACL without the entry that stores a mode. The caller frees the result. */
 char *protection_copy_grants(const char *acl);
-/* Whether the ACL of limit admits every reader that the ACL of p admits. */
+/* Returns true if every client that may read under the ACL of p may also read under the ACL of
+ * `limit`. */
 bool protection_acl_is_within(const struct protection *p, const struct protection *limit);
-/* The same for modes. The caller is a user whom limit is known to admit. */
+/* Returns true if every user who may read under the mode and owner of p may also read under the
+ * mode and owner of `limit`. `caller` is a user who is already known to have access under
+ * `limit`. */
 bool protection_mode_is_within(const struct protection *p, const struct protection *limit,
                                uid_t caller);
-/* Returns whether a mode lets the group or other users read, although the limit does not. */
+/* Returns true if `mode` lets the group or other users read a file that they could not read under
+ * the mode `limit`. */
 bool protection_is_more_readable(mode_t mode, mode_t limit);
 
 #endif

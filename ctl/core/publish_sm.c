@@ -43,7 +43,7 @@ bool publish_needs_store(const struct publish *p)
     return !file_value_equals(&p->round.current, publish_target(p));
 }
 
-/* ---- the log ----------------------------------------------------------------------------------------------------------- */
+/* ---- the log --------------------------------------------------------------------------------- */
 
 static const struct publish_copy *recent_copy(const struct publish_round *r, size_t age)
 {
@@ -70,7 +70,9 @@ static bool file_has(const struct publish_round *r, const struct file_value *wri
            file_value_is_padded(&r->current, written, replaced);
 }
 
-/* A publisher keeps the lock while its entry is pending, so one that LOAD finds is of an interrupted round. */
+/* Marks the newest log entry as dropped if it is pending and its value is not in the file. A
+ * publisher keeps the history locked while its entry is pending, so a pending entry that was loaded
+ * is left over from an interrupted attempt. */
 static void drop_unstored_entry(struct publish_round *r)
 {
     if (is_newest_in(r, HISTORY_PENDING) &&
@@ -79,7 +81,8 @@ static void drop_unstored_entry(struct publish_round *r)
     }
 }
 
-/* Ends the rollout before the newest entry, once that entry's value is known to have reached the file. */
+/* Changes the second newest log entry from "rolling" to "replaced", once the newest entry's value
+ * is known to have reached the file. */
 static void end_replaced_rollout(struct publish_round *r)
 {
     struct history_entry *before = history_log_find_recent(&r->log, 1);
@@ -104,7 +107,8 @@ static int64_t append(struct publish_round *r, const struct file_value *value, c
     return copy->number;
 }
 
-/* Returns the number of the file's present value, which gets an entry if the newest has other bytes. */
+/* Returns the number of the log entry for the file's current value. If the newest entry has
+ * different bytes, the function first appends an entry for the current value. */
 static int64_t keep_current(struct publish_round *r)
 {
     const struct publish_copy *newest = recent_copy(r, 0);
@@ -123,7 +127,7 @@ static void change_own_entry(struct publish *p, enum history_state from, enum hi
     }
 }
 
-/* ---- the goals: each function returns the next state ------------------------------------------------------------------- */
+/* ---- the goals: each function returns the next state ----------------------------------------- */
 
 static enum publish_state record_result(struct publish *p, enum publish_result result)
 {
@@ -152,7 +156,8 @@ static enum publish_state record_store(struct publish *p, enum publish_effect ef
     return PUBLISH_COMMIT;
 }
 
-/* The file has the new value. After a store without a reply, that is this publisher's work. */
+/* Records that the file already has the new value. If this publisher has attempted a write, even
+ * one that got no reply, the value counts as stored by this publisher. */
 static enum publish_state record_equal(struct publish *p)
 {
     return record_store(p, p->effect == PUBLISH_NOT_STORED ? PUBLISH_UNCHANGED : PUBLISH_STORED);
@@ -173,7 +178,9 @@ static enum publish_state record_restore(struct publish *p)
     return PUBLISH_COMMIT;
 }
 
-/* The previous value has a copy already, so the restore needs no room in the history. */
+/* Decides how to restore the previous value after the hosts have rejected the new value. The
+ * history already has a copy of the previous value, so the restore needs no additional space
+ * there. */
 static enum publish_state restore(struct publish *p)
 {
     const struct file_value *current = &p->round.current;
@@ -199,7 +206,8 @@ static void set_previous(struct publish *p, int64_t number, const struct file_va
     file_value_copy(&p->previous.value, value);
 }
 
-/* Whether the newest entry is an unfinished change to the same value, and no other writer has changed the file since. */
+/* Returns true if the newest log entry is an unfinished publish of the same value, and no other
+ * writer has changed the file since. */
 static bool can_resume(const struct publish *p)
 {
     const struct publish_round *r = &p->round;
@@ -226,10 +234,12 @@ static enum publish_state resume(struct publish *p)
         return restore(p);
     }
     p->effect = PUBLISH_MAYBE_STORED;
-    return PUBLISH_PREPARE; /* the store removes the padding */
+    return PUBLISH_PREPARE; /* writing the value again removes the padding */
 }
 
-/* Whether the same command was killed in its store or its restore. With a history, can_resume knows that. */
+/* Returns true if the file's padding shows that an earlier run of the same command was killed while
+ * it wrote the new value or restored the base. This test is used only without a history, because
+ * can_resume detects the case from the log. */
 static bool is_base_half_replaced(const struct publish *p)
 {
     const struct file_value *current = &p->round.current;
@@ -238,8 +248,9 @@ static bool is_base_half_replaced(const struct publish *p)
             (p->has_group && file_value_is_padded(current, &p->base, &p->value)));
 }
 
-/* A new file precedes its entry, since its copy is protected like it. It has no previous value: the followers of a deleted file
- * may have a later one than the newest copy. */
+/* Adds the log entry for a file that has just been created. The file is created first, because its
+ * copy in the history takes its permissions from the file. There is no previous value to restore,
+ * since the followers of a deleted file may have a later value than the history's newest copy. */
 static enum publish_state record_creation(struct publish *p)
 {
     p->effect = PUBLISH_STORED;
@@ -298,7 +309,7 @@ static enum publish_state pursue_goal(struct publish *p)
     return record_result(p, p->result);
 }
 
-/* ---- the events -------------------------------------------------------------------------------------------------------- */
+/* ---- the events ------------------------------------------------------------------------------ */
 
 static enum publish_state finish(struct publish *p, enum publish_result result)
 {
@@ -331,7 +342,8 @@ static enum publish_state end_round(struct publish *p)
     if (!p->has_group) {
         return finish(p, PUBLISH_SUCCEEDED);
     }
-    /* A retry of new bytes would let them fail on a second host. */
+    /* Retry only if the file already had this value. A new value may have just failed on one host,
+     * and a retry would let it fail on a second host. */
     return p->retries && p->effect == PUBLISH_UNCHANGED ? PUBLISH_RETRY : PUBLISH_WAIT;
 }
 
@@ -367,7 +379,9 @@ static enum publish_state on_conflict(struct publish *p)
     return p->state == PUBLISH_WAIT ? end_rollout(p, PUBLISH_REPLACED) : PUBLISH_PAUSE;
 }
 
-/* A publisher that has not touched the file fails. One that has waits for the mount, since it may have to restore. */
+/* Handles an operation that failed because the mount is unavailable. A publisher that has not
+ * touched the file gives up. Otherwise it waits for the mount, because it may have to restore the
+ * previous value. */
 static enum publish_state on_outage(struct publish *p)
 {
     if (p->state == PUBLISH_CREATE || p->state == PUBLISH_STORE) {
@@ -423,8 +437,9 @@ static enum publish_state next_state(struct publish *p, enum publish_event event
     return finish(p, PUBLISH_STOPPED);
 }
 
-/* Each save deletes the expired copies. So a higher limit applies from the first save, but a lower
- * limit applies only once the value is stored, and a refused publish deletes nothing by it. */
+/* Writes the requested number of values to keep into the log. Every save of the history deletes the
+ * expired copies, so a higher limit applies from the first save. A lower limit applies only once
+ * the new value is stored, so that it deletes nothing if the publish is refused. */
 static void apply_keep(struct publish *p)
 {
     struct history_log *log = &p->round.log;

@@ -3,8 +3,13 @@
 #define CTL_CORE_PUBLISH_SM_H
 
 /*
- * The decisions of zkfsctl publish. Pure. The state names an operation; the caller performs it, and passes its result to
- * publish_step. Each change of the file or the history is one round, under the history's lock:
+ * The state machine of `zkfsctl publish`, which stores a new value in a file, waits for the hosts
+ * that follow the file, and restores the previous value if they reject the new one. This module
+ * does no I/O.
+ *
+ * Each state names an operation. The caller performs the operation, and passes the result to
+ * publish_step. Each change to the file or to its history is made in one round, which runs from
+ * LOAD to COMMIT while the history is locked:
  *
  *                +-> CREATE -> PREPARE -> COMMIT
  *                |
@@ -13,9 +18,10 @@
  *                +--------------------------+   +-> [RETRY] -> WAIT -> LOAD
  *                                               +-> WAIT_RESTORED -> DONE
  *
- * The goal says what a round is for. A round decides from what LOAD has read, so after a conflict or an outage it starts again,
- * through PAUSE. The same rules continue the work of a killed publisher; docs/dev/history.md lists them.
- * Without a history the log is empty at each LOAD, and the caller saves nothing.
+ * The member `goal` says what the current round is for. A round bases its decisions on what LOAD
+ * has read, so after a conflict or an outage it goes through PAUSE and starts again. The same rules
+ * resume the work of a publisher that was killed; docs/dev/history.md lists them. Without a
+ * history, the log is empty at each LOAD, and the caller saves nothing.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,16 +32,16 @@
 enum { PUBLISH_RECENT_COPIES = 3, PUBLISH_NEW_COPIES_MAX = 2, PUBLISH_TIME_BYTES = 32 };
 
 enum publish_state {
-    PUBLISH_JOIN,          /* lock the group */
-    PUBLISH_LOAD,          /* lock the history, and fill the round */
-    PUBLISH_CREATE,        /* create the file with the value, exclusively */
-    PUBLISH_PREPARE,       /* save the new copies, and then the log */
-    PUBLISH_STORE,         /* replace round.current by publish_target, by compare-and-set */
-    PUBLISH_COMMIT,        /* save like PUBLISH_PREPARE, and unlock the history */
+    PUBLISH_JOIN,          /* lock the group of hosts that follow the file */
+    PUBLISH_LOAD,          /* lock the history, and read the file and its history into `round` */
+    PUBLISH_CREATE,        /* create the file with the new value, unless the file exists */
+    PUBLISH_PREPARE,       /* save round.new_copies in the history, and then save the log */
+    PUBLISH_STORE,         /* write publish_target() if the file still equals round.current */
+    PUBLISH_COMMIT,        /* save as in PUBLISH_PREPARE, and then unlock the history */
     PUBLISH_PAUSE,         /* unlock the history, and back off */
-    PUBLISH_RETRY,         /* let the hosts try the version again */
-    PUBLISH_WAIT,          /* wait until the hosts have decided on publish_target */
-    PUBLISH_WAIT_RESTORED, /* the same, after a restore */
+    PUBLISH_RETRY,         /* let the hosts try the same version again */
+    PUBLISH_WAIT,          /* wait until the hosts have applied or rejected the new value */
+    PUBLISH_WAIT_RESTORED, /* wait for the hosts after the previous value has been restored */
     PUBLISH_DONE,
 };
 
@@ -44,10 +50,10 @@ enum publish_event {
     PUBLISH_ON_CONFLICT,      /* another writer has changed the file */
     PUBLISH_ON_OUTAGE,        /* the operation may have been applied, and may succeed later */
     PUBLISH_ON_ERROR,         /* the operation was refused */
-    PUBLISH_ON_HISTORY_ERROR, /* the same, of an operation on the history */
-    PUBLISH_ON_REJECTED,      /* a host is refused, failed or held */
-    PUBLISH_ON_NO_VERDICT,    /* the group has no follower, or a report is unreadable */
-    PUBLISH_ON_STOP,          /* a timeout or a signal */
+    PUBLISH_ON_HISTORY_ERROR, /* an operation on the history was refused */
+    PUBLISH_ON_REJECTED,      /* a host reports the state "refused", "failed" or "held" */
+    PUBLISH_ON_NO_VERDICT,    /* the group has no follower, or a host's status is unreadable */
+    PUBLISH_ON_STOP,          /* the timeout has expired, or a signal has arrived */
 };
 
 enum publish_goal {
@@ -58,12 +64,12 @@ enum publish_goal {
     PUBLISH_TO_RECORD_RESULT,
 };
 
-/* What is known of the new value. */
+/* What the publisher knows about its own effect on the file. */
 enum publish_effect {
     PUBLISH_NOT_STORED,
     PUBLISH_MAYBE_STORED,
     PUBLISH_STORED,
-    PUBLISH_UNCHANGED, /* the file had these bytes already */
+    PUBLISH_UNCHANGED, /* the file already had the new value */
     PUBLISH_MAYBE_RESTORED,
     PUBLISH_RESTORED,
 };
@@ -81,30 +87,37 @@ enum publish_result {
 enum publish_history {
     PUBLISH_NO_HISTORY,
     PUBLISH_KEEPS_HISTORY,
-    PUBLISH_LOST_HISTORY, /* it has failed after the store, which must not prevent a restore */
+    /* The history became unusable after the new value was stored. The publisher continues without
+     * it, so that the previous value can still be restored. */
+    PUBLISH_LOST_HISTORY,
 };
 
 struct publish_copy {
     int64_t number;
-    struct file_value value; /* missing also if it is unreadable */
+    struct file_value value; /* marked as missing if the copy is absent or unreadable */
 };
 
-/* The caller fills all but the new copies in PUBLISH_LOAD, which begins with an empty round. */
+/* The data for one attempt to change the file or its history. The struct is empty when PUBLISH_LOAD
+ * begins, and the caller then fills in every member except new_copies and new_count. */
 struct publish_round {
     char time[PUBLISH_TIME_BYTES];
     struct file_value current;
     struct history_log log;
-    struct publish_copy recent[PUBLISH_RECENT_COPIES]; /* by the age of history_log_find_recent */
+    /* The values of the newest log entries, indexed by age as in history_log_find_recent. */
+    struct publish_copy recent[PUBLISH_RECENT_COPIES];
     struct publish_copy new_copies[PUBLISH_NEW_COPIES_MAX];
     int new_count;
 };
 
-/* The caller sets the members before state, and zeroes the rest. */
+/* The state of one publish command. The caller sets the members before `state`, and zeroes the
+ * rest. */
 struct publish {
     struct file_value value;
-    struct file_value base; /* missing: any value may be replaced */
+    /* The value that the file must have before it is replaced. If base.exists is false, any value
+     * may be replaced. */
+    struct file_value base;
     const char *author, *message;
-    size_t keep; /* how many values the history is to keep; 0: as many as before */
+    size_t keep; /* how many values the history is to keep, or 0 to leave the limit unchanged */
     bool has_group, retries;
     enum publish_history history;
 
@@ -112,16 +125,18 @@ struct publish {
     enum publish_goal goal;
     enum publish_effect effect;
     enum publish_result result;   /* valid in PUBLISH_DONE */
-    int64_t entry;                /* the number of the new value; 0: none */
-    struct publish_copy previous; /* what a restore stores */
+    int64_t entry;                /* the number of the new value's log entry, or 0 if it has none */
+    struct publish_copy previous; /* the value to restore if the hosts reject the new value */
     struct publish_round round;
 };
 
 void publish_fini(struct publish *p);
 void publish_step(struct publish *p, enum publish_event event);
-/* Returns the value that the file is to have now. */
+/* Returns the value that the file should have now, which is the previous value during a restore and
+ * otherwise the new value. */
 const struct file_value *publish_target(const struct publish *p);
-/* Whether PUBLISH_STORE follows PUBLISH_PREPARE. It does not after PUBLISH_CREATE. */
+/* Returns true if the file does not yet have the wanted value, so that PUBLISH_STORE must follow
+ * PUBLISH_PREPARE. After PUBLISH_CREATE, the file already has the value. */
 bool publish_needs_store(const struct publish *p);
 
 #endif

@@ -21,7 +21,8 @@ const char *report_state_name(enum report_state state)
     return state_names[state];
 }
 
-/* Cuts between characters, and drops trailing newlines. */
+/* Copies the text to out, escaped for a terminal. The copy is truncated at a character boundary if
+ * necessary, and trailing newlines are removed. */
 static void copy_escaped(char *out, size_t size, const char *text, size_t len)
 {
     struct buf escaped = BUF_EMPTY;

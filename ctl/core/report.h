@@ -3,8 +3,12 @@
 #define CTL_CORE_REPORT_H
 
 /*
- * The one format of the files that zkfsctl keeps in the tree, and the rules of a rollout, which depend on those files alone.
- * Pure. zkfsctl(1) documents the format, under FILES:
+ * Parses and formats reports, the status files that zkfsctl keeps in ZooKeeper, and implements the
+ * rules of a rollout, which depend only on those files. This module does no I/O.
+ *
+ * Each host of a group publishes its own report. A host also locks one of the group's turn files
+ * while it installs a version, and leaves a report of the outcome in that file. All reports share
+ * this format, which docs/dev/zkfsctl-files.md documents:
  *
  *      zkfsctl 1
  *      state failed
@@ -13,7 +17,8 @@
  *
  *      verify exited with status 22
  *
- * A reader ignores unknown keys. A change that an older reader must not ignore needs a new number in the first line.
+ * A reader ignores unknown keys. A change that an older reader must not ignore needs a new number
+ * in the first line.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,58 +35,72 @@ enum {
 
 enum report_state {
     REPORT_NONE,    /* the file is empty */
-    REPORT_UNKNOWN, /* the file is malformed, or of a later release */
+    REPORT_UNKNOWN, /* the file is malformed, or has the format of a later release */
     REPORT_PENDING,
-    REPORT_RUNNING, /* a host reloads, a consumer handles an item, or a barrier is open */
+    REPORT_RUNNING, /* a host is reloading, a consumer is handling an item, or a barrier is open */
     REPORT_APPLIED,
     REPORT_REFUSED, /* the host has not installed the version */
-    REPORT_FAILED,  /* the host has installed it, and the reload or the verification failed */
-    REPORT_HELD,    /* the host leaves the version alone, because it failed on another */
+    REPORT_FAILED,  /* the host installed the version, but the reload or the verification failed */
+    REPORT_HELD,    /* the host skips the version, because the version failed on another host */
 };
 
 struct report {
     enum report_state state;
-    char version[REPORT_VERSION_BYTES]; /* what the report is about */
+    char version[REPORT_VERSION_BYTES]; /* the version that this status refers to */
     char host[WORDS_NAME_BYTES + 1];
-    char source[REPORT_SOURCE_BYTES]; /* what a follower follows (group_name_source); "": unknown */
+    /* The path that the host follows, as group_name_source names it, or "" if it is unknown. */
+    char source[REPORT_SOURCE_BYTES];
     int attempts;
-    char process[REPORT_PROCESS_BYTES]; /* of a consumer on that host; see queue.c */
-    char message[REPORT_MESSAGE_BYTES]; /* safe for a terminal */
+    char process[REPORT_PROCESS_BYTES]; /* identifies a queue consumer's process; see queue.c */
+    char message[REPORT_MESSAGE_BYTES]; /* escaped, so that it is safe to print on a terminal */
 };
 
 const char *report_state_name(enum report_state state);
 
-/* Sets the state and the message. The message is escaped, and cut to fit. */
+/* Sets the report's state and message. The message is escaped, and truncated to fit. */
 void report_set(struct report *r, enum report_state state, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 void report_format(const struct report *r, struct buf *out);
 void report_parse(struct report *r, const void *bytes, size_t len);
 
-/* Whether a turn's file forbids the version; if so, outcome is set to REPORT_HELD with the reason, or to REPORT_FAILED if the
- * turn was its own host's. is_vacant: no host holds the
- * turn's lock. A host keeps that lock until it has replaced REPORT_RUNNING, so such a report in a vacant turn is a failure. */
+/*
+ * Returns true if a turn file, which records the last install of a host in the group, forbids
+ * installing this version. The function then sets outcome to REPORT_HELD with the reason, or to
+ * REPORT_FAILED if the record is from outcome->host itself.
+ *
+ * is_vacant means that no host has the turn file locked. A host keeps the lock until it has
+ * replaced REPORT_RUNNING with its result, so that state in an unlocked file counts as a failure.
+ */
 bool report_holds_version(const struct report *turn, bool is_vacant, const char *version,
                           struct report *outcome);
 
-/* Whether a turn's file is still the reason that a host's report of REPORT_HELD gives. */
+/* Returns true if the turn file (the record of a host's install) still blocks the version for the
+ * reason that `held` gives. `held` is a host's status in the state REPORT_HELD. */
 bool report_still_holds(const struct report *turn, const struct report *held);
 
-/* Whether a turn's file may hold another version. The source has left that version, so its next appearance is a new attempt. */
+/* Returns true if the turn file (the group's record of an install) shows that a version other than
+ * the current `version` has failed or is unfinished. Such a record should be erased, so that hosts
+ * try the old version afresh if it is published again. */
 bool report_is_outdated(const struct report *turn, const char *version);
 
-/* Whether a host reports REPORT_RUNNING only until --settle is over: no turn shows that it still reloads, or has failed. The next host
- * may have overwritten its turn. Read the turns after the host's report. */
+/* Returns true if a host reports REPORT_RUNNING only because its --settle time is not over. That is
+ * the case if none of the turn files, in which the group records installs, shows that the host is
+ * still reloading or has failed. The next host may already have overwritten this host's record. The
+ * caller must read the turn files after the host's own report. */
 bool report_is_settling(const struct report *host, const struct report *turns, size_t count);
 
-/* Whether the group has other hosts than that of the failure, and all have applied its version. A hold would then protect none. */
+/* Returns true if the group has hosts besides the failed host, and all of them have applied the
+ * version that failed. Blocking that version would then protect no host. */
 bool report_runs_on_all_others(const struct report *hosts, size_t count,
                                const struct report *failure);
 
-/* What a host's report says about the version: REPORT_PENDING if it is about another one. */
+/* Returns the host's state for the given version, or REPORT_PENDING if the host's report is about a
+ * different version. */
 enum report_state report_state_for(const struct report *host, const char *version);
 
-/* Returns whether a host has not reported on the version, and is known to follow another source. */
+/* Returns true if the host has not reported on this version, and is known to follow a path other
+ * than `source`. */
 bool report_follows_other_source(const struct report *host, const char *version,
                                  const char *source);
 
