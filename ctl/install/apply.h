@@ -3,8 +3,9 @@
 #define CTL_INSTALL_APPLY_H
 
 /*
- * The operations of follow that concern only this host: render, check, install, reload, verify and roll back. Each returns the
- * event for its state in core/follow_sm.h, and appends that event's cause to the buffer.
+ * Implements the operations of `zkfsctl follow` that affect only the local host: render, check,
+ * install, reload, verify and roll back. A function that implements a state of core/follow_sm.h
+ * returns the resulting event, and appends any explanation to the buffer `cause`.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,54 +19,76 @@
 
 struct apply {
     const struct ctl_options *o;
-    struct target target;        /* with --to */
-    struct content rendered;     /* with --render */
-    const struct content *value; /* rendered, or the source; from apply_prepare to apply_discard */
-    struct content installed;    /* what apply_inspect expects to find */
-    uint64_t loaded;             /* hash of the value that the service runs; 0: unknown */
-    char *temporary;             /* without --to: the directory that has the copy of a directory */
-    bool is_overlapped;          /* a reload of this install could not be ended, and still runs */
-    bool is_first_version;       /* the source is as the follower found it at its start */
-    bool may_be_unverified;      /* an earlier follower did not finish its turn for this version */
-    bool awaits_service;         /* since apply_prepare has yielded FOLLOW_ON_UNVERIFIED */
-    int64_t started_ms;          /* of the follower, and presumably of its service */
-    int64_t settled_ms;          /* for apply_settle */
-    bool has_yielded;            /* --once has left the target to a follower */
-    int reloading, rejection;    /* descriptors of follower_flag.h; negative: none */
+    struct target target;    /* the local file or directory to install, if --to is given */
+    struct content rendered; /* the output of the --render script, if there is one */
+    /* The contents to install, which are either `rendered` or the source. The pointer is valid from
+     * apply_prepare until apply_discard. */
+    const struct content *value;
+    struct content installed; /* the contents that apply_inspect expects to find on disk */
+    uint64_t loaded; /* the hash of the contents that the service has loaded, or 0 if unknown */
+    /* Without --to, the temporary directory that holds the copy of a source directory. */
+    char *temporary;
+    /* True if a reload command of this install could not be killed and is still running. */
+    bool is_overlapped;
+    bool is_first_version; /* True if the source has not changed since the follower started. */
+    /* True if the group's records show that an earlier follower on this host did not finish
+     * installing this version. */
+    bool may_be_unverified;
+    /* True from the time that apply_prepare returns FOLLOW_ON_UNVERIFIED until the service is up or
+     * apply_prepare runs again. */
+    bool awaits_service;
+    int64_t started_ms; /* when the follower started, and presumably its service too */
+    int64_t settled_ms; /* the time until which apply_settle waits */
+    bool has_yielded;   /* True if --once has left the installed file to a running follower. */
+    /* The descriptors of the flags (follower_flag.h) that show other processes that this follower
+     * is reloading or has rejected a version. Each is negative while its flag is not set. */
+    int reloading, rejection;
 };
 
 void apply_init(struct apply *a, const struct ctl_options *o);
 void apply_fini(struct apply *a);
 
-/* FOLLOW_RECOVER. This and apply_prepare wait while another follower changes the target. They yield FOLLOW_ON_ERROR at a stop
- * signal, and with --once instead of waiting. */
+/* Implements FOLLOW_RECOVER, which rolls back an interrupted install. Like apply_prepare, this
+ * function waits while another follower is changing the installed file. Both functions return
+ * FOLLOW_ON_ERROR if a stop signal arrives, and with --once they return it instead of waiting. */
 enum follow_event apply_recover(struct apply *a);
-/* FOLLOW_PREPARE. Narrows the permissions in source, which must stay unchanged until apply_install has returned. A change
- * that m reports ends the wait for a starting service with FOLLOW_ON_ERROR. */
+/* Implements FOLLOW_PREPARE, which renders and checks a new version. The function may restrict the
+ * permissions in `source`, and the caller must keep `source` unchanged until apply_install has
+ * returned. If m reports a change during the wait for a starting service, the result is
+ * FOLLOW_ON_ERROR. */
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
                                 struct buf *cause);
-/* FOLLOW_INSTALL. A stop signal does not interrupt the install: an unfinished turn would halt the group. */
+/* Implements FOLLOW_INSTALL. A stop signal does not interrupt the install, because an unfinished
+ * install would halt the rollout on the group's other hosts. */
 enum follow_event apply_install(struct apply *a, struct buf *cause);
-/* Verifies the awaited service, without a reload; a change that m reports interrupts that. Returns whether the service has
- * come up with a file that the host has not changed. */
+/* Runs the --verify script, without a reload, for a service that had not come up yet. A change that
+ * m reports interrupts the script. Returns true if the service is now up and the installed file has
+ * not been changed locally. */
 bool apply_probe_service(struct apply *a, struct monitor *m);
-/* Without --verify, waits until --settle after the reload, which may have returned before the service rewrites its file. */
+/* Waits until the --settle time has passed since the reload, unless --verify is given. The reload
+ * command may return before the service rewrites the installed file. */
 void apply_settle(struct apply *a);
-/* FOLLOW_INSPECT. Watches the compared files. A file that was added to a directory is no change. */
+/* Implements FOLLOW_INSPECT, which checks the installed files for local changes and adds watches
+ * for them to m. A file that was added to an installed directory does not count as a change. */
 enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause);
-/* Tells --once which version (NULL: none) this follower has rejected. */
+/* Sets a flag that shows `zkfsctl follow --once` which version this follower has rejected. If
+ * source is NULL, the flag is cleared. */
 void apply_note_rejection(struct apply *a, const struct content *source);
-/* Removes the candidate and the working files. */
+/* Discards a version that was prepared but not installed, and removes the working files that are no
+ * longer needed. */
 void apply_discard(struct apply *a);
 
-/* Whether this is --once without a reload and a verification, as before a service's start. */
+/* Returns true for --once with --to, but with neither a reload command nor --verify. That
+ * combination is typically run before a service starts. */
 bool apply_is_prestart(const struct ctl_options *o);
-/* --once before a service's start leaves the target to a follower that is in a reload. In a group it also leaves the target to
- * one that has rejected the source, and otherwise only warns of that. Both functions set has_yielded. */
+/* These two functions decide whether a --once run before a service's start should leave the
+ * installed file to a running follower. Both set and return has_yielded. The first leaves the file
+ * if the follower is reloading. The second leaves the file if the follower has rejected this
+ * version and --group is given; without --group, it only prints a warning. */
 bool apply_yields_to_reload(struct apply *a);
 bool apply_yields_to_rejection(struct apply *a, const struct content *source);
 
-/* Whether there is a --to, and nothing at that path. */
+/* Returns true if --to is given and nothing exists at that path. */
 bool apply_has_nothing(const struct apply *a);
 
 #endif

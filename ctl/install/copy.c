@@ -34,7 +34,7 @@ static int set_owner(int fd, uid_t user, gid_t group, const struct copy_access *
     if (fchown(fd, user, group) == 0) {
         return 0;
     }
-    /* EINVAL: the id is not mapped in this user namespace. */
+    /* EINVAL means that the id is not mapped in this user namespace. */
     return errno == EPERM || errno == EINVAL ? -CTL_EOWNER : -errno;
 }
 
@@ -42,7 +42,7 @@ static int copy_attributes(int fd, const char *like)
 {
     static const char *const attributes[] = { "system.posix_acl_access", "security.selinux" };
     char value[XATTR_SIZE_MAX];
-    fremovexattr(fd, attributes[0]); /* inherited from the directory */
+    fremovexattr(fd, attributes[0]); /* remove any ACL that was inherited from the directory */
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
         ssize_t len = getxattr(like, attributes[i], value, sizeof(value));
         if (len > 0 && fsetxattr(fd, attributes[i], value, (size_t)len, 0) != 0 &&
@@ -53,8 +53,14 @@ static int copy_attributes(int fd, const char *like)
     return 0;
 }
 
-/* A group that the user has chosen keeps its permissions. The group of a set-gid directory keeps them only if the source's mode lets a
- * group read, and the user has closed the file to others. */
+/*
+ * Returns the mode for an entry that replaces the file `like`. The old mode is kept, but in a
+ * directory tree, other users and the default group lose the permissions that the source does not
+ * allow.
+ *
+ * A group that the user has chosen keeps its permissions. A group inherited from a set-gid
+ * directory keeps them only if the source is group-readable and the old file is not world-readable.
+ */
 static mode_t kept_mode(const struct content_entry *e, const struct stat *like, gid_t inherited)
 {
     mode_t mode = like->st_mode & 07777;
@@ -67,8 +73,10 @@ static mode_t kept_mode(const struct content_entry *e, const struct stat *like, 
     return S_ISDIR(e->mode) ? mode | S_IRWXU : mode;
 }
 
-/* Also gives the file the source's group, if the group has permissions which others lack. A file whose source all may read keeps
- * the group of a set-gid directory. */
+/* Returns the mode for an entry that does not replace an existing file. If that mode gives the
+ * group permissions that other users lack, the function also changes the file's group to the
+ * source's group. However, a file whose source is world-readable keeps a group inherited from a
+ * set-gid directory. */
 static mode_t first_mode(int fd, const struct content_entry *e, gid_t inherited)
 {
     mode_t mask = umask(0);
@@ -104,7 +112,9 @@ static int set_permissions(int fd, const struct content_entry *e, const char *li
         err = set_owner(fd, (uid_t)-1, (gid_t)-1, access);
     }
     if (fstat(fd, &st) == 0 && st.st_gid == created.st_gid) {
-        mode |= created.st_mode & S_ISGID; /* a directory passes the volume's group on */
+        /* Keep an inherited set-gid bit, so that the directory passes the volume's group on to its
+         * files. */
+        mode |= created.st_mode & S_ISGID;
     }
     return !err && fchmod(fd, mode) != 0 ? -errno : err;
 }
@@ -176,7 +186,8 @@ static int remove_at(int parent, const char *name, int depth)
     if (unlinkat(parent, name, AT_REMOVEDIR) == 0) {
         return 0;
     }
-    if (errno != ENOTEMPTY || depth == REMOVE_DEPTH_MAX) { /* a mount point gives EBUSY */
+    /* A mount point fails with EBUSY, so the function never descends into one. */
+    if (errno != ENOTEMPTY || depth == REMOVE_DEPTH_MAX) {
         return -errno;
     }
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

@@ -61,7 +61,8 @@ void follower_flag_clear(int *fd)
 {
     if (*fd >= 0) {
         struct flock all = { .l_type = F_UNLCK };
-        fcntl(*fd, F_OFD_SETLK, &all); /* a child may still have the descriptor */
+        /* Unlock explicitly, because a child process may still have the descriptor open. */
+        fcntl(*fd, F_OFD_SETLK, &all);
         close(*fd);
     }
     *fd = -1;

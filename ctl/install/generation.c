@@ -17,15 +17,16 @@ struct generation generation_read(const char *dir)
     if (!err) {
         err = files_read_number(dir, "dataLength", &length);
     }
-    /* A transaction leaves a directory with data alone. */
+    /* A transaction does not change the mzxid of a directory that has data of its own. */
     if (length > 0 || err == -ENODATA || err == -EOPNOTSUPP || err == -EACCES) {
         return (struct generation){ GENERATION_NONE, 0 };
     }
     return (struct generation){ err ? GENERATION_UNKNOWN : GENERATION_KNOWN, mzxid };
 }
 
-/* For a moment after a transaction has created a name, the kernel can still remember that the name
- * was missing. An entry that an ordinary call has removed leaves a pzxid above the mzxid. */
+/* Just after a transaction has created a name, the kernel may still have the name cached as
+ * missing. This case is recognised by the directory's pzxid, which equals its mzxid after a
+ * transaction. If an ordinary call has removed the entry instead, the pzxid is greater. */
 void generation_note_missing(struct content_entry *dir, const char *path)
 {
     struct stat st;
@@ -34,7 +35,8 @@ void generation_note_missing(struct content_entry *dir, const char *path)
         files_read_number(dir->origin, "pzxid", &pzxid) != 0 || pzxid != dir->generation.mzxid) {
         return;
     }
-    /* A dangling link, a special file and an unstored file are always left out. */
+    /* A dangling link, a special file and a file without a znode are always left out, so they are
+     * no sign of a transaction. */
     if (lstat(path, &st) != 0 || S_ISDIR(st.st_mode) ||
         (S_ISREG(st.st_mode) && listxattr(path, NULL, 0) != 0)) {
         dir->generation.state = GENERATION_TORN;
@@ -47,8 +49,9 @@ static bool is_below(const struct content_entry *e, const struct content_entry *
     return strncmp(e->path, dir->path, len) == 0 && (e->path[len] == '/' || e->path[len] == '\0');
 }
 
-/* Returns whether a file or a listing in the subtree is newer than the first look at its top.
- * Without this test, a client that keeps touching the directory would starve the reader. */
+/* Returns true if a file or a listing in the subtree is newer than the mzxid that its top directory
+ * had before the read. Without this test, a client that keeps touching the directory would starve
+ * the reader. */
 static bool has_newer_entry(const struct content *c, size_t top)
 {
     const struct content_entry *dir = &c->entries[top];
@@ -76,7 +79,8 @@ static int check_directory(const struct content *c, size_t index)
         return 0; /* a transaction that removes a subdirectory also changes the parent's mzxid */
     }
     if (state == GENERATION_UNKNOWN) {
-        /* If the mount had no server at both looks, the files have come from its cache. */
+        /* If the mount had no server at either attempt to read the mzxid, the files came from its
+         * cache. */
         if (err && (err == -EHOSTDOWN || files_check_session(dir->origin) == -EHOSTDOWN)) {
             return 0;
         }

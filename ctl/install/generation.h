@@ -3,18 +3,22 @@
 #define CTL_INSTALL_GENERATION_H
 
 /*
- * Finds out whether a transaction has changed a directory while its files were read one by one.
- * A transaction sets the null data of each directory above its changes (docs/reference/update.md),
- * so the reader compares each directory's mzxid before and after it has read the entries.
+ * Detects whether a transaction has changed a directory while its files were being read one by one.
+ * A transaction changes the mzxid of each directory above the changed entries, by setting the
+ * directory's data to null again (docs/reference/update.md). The reader therefore compares each
+ * directory's mzxid before and after it reads the entries.
  */
 #include "ctl/install/content.h"
 
-/* Takes the first look at a directory on a mount. Call it before you list the directory. */
+/* Reads the mzxid of a directory on a mount, for generation_check to compare later. Call this
+ * function before you list the directory. */
 struct generation generation_read(const char *dir);
-/* Records that the path, which the directory has listed, could not be read because it is missing. */
+/* Handles a path that was in the directory's listing but was missing when it was read. If a
+ * transaction may be the cause, the directory is marked as GENERATION_TORN. */
 void generation_note_missing(struct content_entry *dir, const char *path);
-/* Takes the second look at each directory. Returns -CTL_ECHANGING if the content may have parts of
- * two versions, and the error if a look fails. */
+/* Reads the mzxid of each directory again, after all entries have been read. Returns -CTL_ECHANGING
+ * if the content may mix two versions, another error if an mzxid cannot be read, and otherwise
+ * 0. */
 int generation_check(const struct content *c);
 
 #endif

@@ -57,7 +57,8 @@ bool old_copy_exposes(const char *path, const char *successor)
     return is_found;
 }
 
-/* The files of one copy. A process in a container knows them by other paths. */
+/* The inode numbers of the files in one copy of a directory. Paths cannot be compared instead,
+ * because a process in a container sees the files under other paths. */
 struct inodes {
     dev_t device;
     struct buf numbers; /* sorted array of uint64_t */
@@ -85,7 +86,8 @@ static void collect_inodes(const char *path, struct inodes *out)
     }
 }
 
-/* Asks no network file system, which may hang. */
+/* Returns true if the link points to one of the inodes in the set. AT_STATX_DONT_SYNC avoids a
+ * request to a network file system, which could hang. */
 static bool leads_to(int parent, const char *link, const struct inodes *set)
 {
     struct statx st;
@@ -100,7 +102,9 @@ static bool leads_to(int parent, const char *link, const struct inodes *set)
 
 static bool is_used_by(const char *pid, const struct inodes *set)
 {
-    enum { DESCRIPTORS_MAX = 256 }; /* a job has few, and a server may have a million */
+    /* Check only this many descriptors. A batch job has few, whereas a server may have a
+     * million. */
+    enum { DESCRIPTORS_MAX = 256 };
     char *path = xasprintf("/proc/%s/fd", pid);
     DIR *fds = opendir(path);
     free(path);
@@ -134,7 +138,7 @@ bool old_copy_is_in_use(const char *path)
     return is_used;
 }
 
-/* ---- command lines ----------------------------------------------------------------------------------------------------- */
+/* ---- command lines --------------------------------------------------------------------------- */
 
 struct search {
     const char *copy;
@@ -151,7 +155,8 @@ static bool has_file(const struct search *s, const char *below)
     return has;
 }
 
-/* Whether the first len bytes of the process's path are known to lead elsewhere than the link does. */
+/* Returns true if the first len bytes of `path`, as the process s->pid resolves them, are known to
+ * name a different file than s->link does. */
 static bool leads_elsewhere(const struct search *s, const char *path, int len)
 {
     struct stat theirs;
@@ -164,7 +169,8 @@ static bool leads_elsewhere(const struct search *s, const char *path, int len)
     return differs;
 }
 
-/* python and node also run a directory. */
+/* Returns true if `path` goes through the symbolic link s->link to a file of the copy. With
+ * may_end_there, the path may also end at the link, because python and node can run a directory. */
 static bool passes_link(const struct search *s, const char *path, bool may_end_there)
 {
     const char *name = files_base_name(s->link);
@@ -180,7 +186,9 @@ static bool passes_link(const struct search *s, const char *path, bool may_end_t
     return false;
 }
 
-/* For a script that was started through a link, as in /usr/local/bin. Uses only cached names, since a network file system may hang. */
+/* Returns true if `path` is a symbolic link that points through s->link to a file of the copy.
+ * Scripts are often started by such a link in /usr/local/bin. The lookup uses only cached names,
+ * because a network file system could hang. */
 static bool links_through(const struct search *s, const char *path)
 {
     char text[PATH_MAX] = "";
@@ -191,7 +199,8 @@ static bool links_through(const struct search *s, const char *path)
     return is_link && passes_link(s, text, false);
 }
 
-/* The working directory of another user's process may be the copy. */
+/* Returns true if this user may not read the process's working directory from /proc. That directory
+ * could then be the old copy. */
 static bool hides_working_directory(pid_t pid)
 {
     char byte;

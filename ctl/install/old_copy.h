@@ -2,18 +2,22 @@
 #ifndef CTL_INSTALL_OLD_COPY_H
 #define CTL_INSTALL_OLD_COPY_H
 
-/* Examines the copy of a directory that a new version has replaced. A job that works in a removed copy would find no files,
- * and succeed. */
+/* Helps to decide whether the old local copy of a directory can be removed after a new version has
+ * replaced it. If the copy were removed while a job was working in it, the job would find no files
+ * and might wrongly report success. */
 #include <stdbool.h>
 
-/* Whether /proc shows a process that has its working directory or an open file in the copy. */
+/* Returns true if /proc shows a process that has its working directory or an open file in the
+ * copy. */
 bool old_copy_is_in_use(const char *path);
 
-/* Whether the command line of a process names a file of the copy through the link. An interpreter resolves the path of its script
- * once, and closes the file. */
+/* Returns true if the command line of a process names a file of the copy by a path through the
+ * symbolic link `link`. This finds running scripts, whose interpreter resolves the path once and
+ * then closes the file. */
 bool old_copy_is_named(const char *path, const char *link);
 
-/* Whether the copy has an entry that its successor protects better, or gives to another owner. True if unknown. */
+/* Returns true if an entry of the old copy has stricter permissions, or a different owner or group,
+ * in the new copy at `successor`. Also returns true if the old copy cannot be examined. */
 bool old_copy_exposes(const char *path, const char *successor);
 
 #endif
