@@ -19,7 +19,7 @@
 #include "ctl/publish/file_access.h"
 #include "ctl/publish/store.h"
 
-/* A follower reads no more levels or entries than these. */
+/* These limits match the depth and the number of entries that `zkfsctl follow` can read. */
 enum { DEPTH_MAX = 32, ENTRIES_MAX = 200000 };
 enum { READERS_MAX = 128, READER_STACK_BYTES = 256 << 10 };
 
@@ -44,7 +44,8 @@ static bool has_control_character(const char *name)
     return false;
 }
 
-/* The mzxid is read before the bytes or the listing, so a change in between fails the update. */
+/* Reads the entry's mzxid, and fails for an ephemeral file or a directory that has data. The mzxid
+ * is read before the bytes or the listing, so that a change in between makes the update fail. */
 static int read_version(const char *real, struct dir_entry *e)
 {
     int64_t obstacle = 0;
@@ -74,7 +75,8 @@ static int read_bytes(struct walk *w, const char *real, struct dir_entry *e)
 
 static int read_entry(struct walk *w, const char *path, int depth);
 
-/* The mount reads ahead only for a program that uses the entries in the order of the listing. */
+/* Reads the children of a directory. They are left unsorted, because the mount prefetches entries
+ * only for a program that reads them in the order of the listing. */
 static int read_children(struct walk *w, const char *real, const char *path, int depth)
 {
     struct dirent **names = NULL;
@@ -107,7 +109,8 @@ static int read_existing(struct walk *w, const char *real, const char *path, con
     if (needs_value && !S_ISDIR(st->st_mode) && !S_ISREG(st->st_mode)) {
         return -CTL_ESPECIAL;
     }
-    /* A file that has no znode yet lists no attributes, and reading one would create the znode. */
+    /* Skip a file that has no znode yet. Such a file lists no extended attributes, and reading an
+     * attribute would create its znode. */
     if (w->is_on_mount && S_ISREG(st->st_mode) && listxattr(real, NULL, 0) == 0) {
         return 0;
     }
@@ -139,7 +142,8 @@ static int read_entry(struct walk *w, const char *path, int depth)
     return err;
 }
 
-/* A transaction changes the mzxid of each directory above the entries that it changes. */
+/* Returns -ESTALE if the mzxid of a directory has changed since it was read. This detects a
+ * concurrent transaction, which changes the mzxid of every directory above the changed entries. */
 static int check_directories(const char *top, const struct dir_value *d)
 {
     int err = 0;
@@ -165,7 +169,8 @@ int dir_store_read(const char *path, enum dir_store_scope scope, struct dir_valu
     if (err == -ENOENT && out->count == 0) {
         err = 0;
     }
-    /* A transaction during the read can also cause an error, by changing the type of a name. */
+    /* Check for a concurrent transaction even after an error, because a transaction can cause an
+     * error by turning a file into a directory or the reverse. */
     int second_look = check_directories(path, out);
     if (!err || second_look == -ESTALE) {
         err = second_look;
@@ -179,7 +184,7 @@ int dir_store_read(const char *path, enum dir_store_scope scope, struct dir_valu
 
 struct acl_reads {
     const char *top;
-    struct dir_entry **entries; /* each occurs once, so the threads share no entry */
+    struct dir_entry **entries; /* has no duplicates, so no two threads write to the same entry */
     size_t count;
     atomic_size_t next;
     atomic_int err;
@@ -197,7 +202,8 @@ static void *read_some_acls(void *arg)
             reads->err = err;
         } else {
             e->protection = found;
-            e->protection.acl = xstrdup(found.acl); /* the buffer of the read is large */
+            /* Copy the ACL, because file_access_read allocates a large buffer for it. */
+            e->protection.acl = xstrdup(found.acl);
         }
         free(found.acl);
         free(real);
@@ -210,7 +216,8 @@ static int compare_entries(const void *a, const void *b)
     return strcmp((*(struct dir_entry *const *)a)->path, (*(struct dir_entry *const *)b)->path);
 }
 
-/* Moves one pointer to each entry without an ACL to the front, and returns their number. */
+/* Moves the entries whose ACL has not been read to the front of the array, without duplicates, and
+ * returns their number. */
 static size_t select_unread(struct dir_entry **entries, size_t count)
 {
     size_t unread = 0;
@@ -223,7 +230,8 @@ static size_t select_unread(struct dir_entry **entries, size_t count)
     return unread;
 }
 
-/* The calling thread reads too, so a thread that cannot be started costs only time. */
+/* The calling thread reads ACLs too, so a failure to start a thread only makes the function
+ * slower. */
 int dir_store_read_acls(const char *path, struct dir_entry **entries, size_t count)
 {
     struct acl_reads reads = { path, entries, select_unread(entries, count), 0, 0 };
@@ -259,8 +267,9 @@ int dir_store_read_limit(const char *path, size_t *bytes_max)
     return err == -ENODATA ? -CTL_ENOUPDATE : err;
 }
 
-/* Returns what an error of .zk/update means to a publisher, who has just read the directory.
- * ENOTEMPTY is no conflict, because a hidden lock queue would cause it at every attempt. */
+/* Translates an error of .zk/update for a publisher that has just read the directory. ENOTEMPTY is
+ * not treated as a conflict to retry, because a hidden lock queue would cause it at every
+ * attempt. */
 static int translate_refusal(int err)
 {
     switch (-err) {

@@ -37,7 +37,8 @@ static int read_directory(const char *path, enum dir_store_scope scope, struct d
 int directory_read_input(const char *path, struct dir_value *entries, struct file_value *out)
 {
     if (files_check_mount(path) == 0) {
-        (void)place_sync(path); /* a mount without a server still has its cache */
+        /* Ignore a failure, because a mount without a server can still be read from its cache. */
+        (void)place_sync(path);
     }
     int err = -ESTALE;
     for (int i = 0; i < INPUT_READS_MAX && err == -ESTALE; i++) {
@@ -54,8 +55,9 @@ int directory_load(struct directory *d, struct file_value *out)
     return err;
 }
 
-/* The limit applies to the whole source, although an update sends only the changed files. Otherwise
- * a directory could grow until it can no longer be published anywhere else, or be restored. */
+/* The size limit applies to the whole source, although an update sends only the changed files.
+ * Otherwise a directory could grow until it could no longer be restored or published to another
+ * path. */
 int directory_check_source(struct directory *d)
 {
     int err = dir_store_read_limit(d->place->existing, &d->bytes_max);
@@ -77,7 +79,8 @@ int directory_check_source(struct directory *d)
 
 /* ---- choosing the protection of new entries -------------------------------------------------- */
 
-/* An entry of a decoded value has no mode until its protection is chosen. */
+/* Returns true if the entry's permissions have been chosen. A decoded entry has the mode 0 until
+ * then. */
 static bool is_chosen(const struct dir_entry *e)
 {
     return e->protection.mode != 0;
@@ -93,7 +96,8 @@ static bool is_complete(const struct dir_value *target)
     return true;
 }
 
-/* Reads the ACLs of these entries of the directory at path, and fails if one is masked. */
+/* Reads the ACLs of the given entries of the directory at `path`. Fails if the server has masked a
+ * digest in one of the ACLs. */
 static int read_acls(const char *path, struct dir_entry **entries, size_t count)
 {
     int err = store_report("read the ACLs in", path, dir_store_read_acls(path, entries, count));
@@ -114,8 +118,8 @@ static void adopt(struct dir_entry *e, const struct dir_entry *model)
     e->protection.acl = xstrdup(model->protection.acl);
 }
 
-/* Gives each undecided entry of the target the protection of its namesake in the model, which is
- * the directory at path. */
+/* Copies permissions from `model`, which is the directory at `path`, to the entries of `target`
+ * that have none yet. Entries are matched by their path and type. */
 static int choose_from(struct dir_value *target, struct dir_value *model, const char *path)
 {
     struct dir_entry **namesakes = xcalloc(target->count, sizeof(struct dir_entry *));
@@ -145,7 +149,9 @@ static void choose_from_removed(const struct directory *d, struct dir_value *tar
     }
 }
 
-/* A copy that the round has yet to write can only be the leftover of an interrupted round. */
+/* Returns true if the history should hold a usable copy for this log entry. A copy that is listed
+ * in round->new_copies has yet to be written, so any directory with its number is left over from an
+ * interrupted attempt. */
 static bool has_copy(const struct publish_round *round, const struct history_entry *e)
 {
     for (int i = 0; i < round->new_count; i++) {
@@ -167,7 +173,9 @@ static int choose_from_history(const struct directory *d, const struct publish_r
             char *path = xasprintf("%s/%" PRId64, d->history->path, round->log.entries[i].number);
             err = dir_store_read(path, DIR_STORE_NAMES, &copy, &culprit);
             if (err == -EACCES || err == -ENOTDIR) {
-                err = 0; /* another publisher's copy can be private, and then shows as a file */
+                /* Another publisher's copy can be private, and the mount then shows it as a
+                 * file. */
+                err = 0;
             } else {
                 err = err ? store_report("read", culprit, err) : choose_from(target, &copy, path);
             }
@@ -179,7 +187,8 @@ static int choose_from_history(const struct directory *d, const struct publish_r
     return err;
 }
 
-/* Reads the ACL of each published directory that gets an undecided entry. */
+/* Reads the ACL of each published directory that is the parent of an entry whose permissions have
+ * not been chosen yet. */
 static int read_parents(const struct directory *d, struct dir_value *live,
                         const struct dir_value *target)
 {
@@ -194,7 +203,8 @@ static int read_parents(const struct directory *d, struct dir_value *live,
     return err;
 }
 
-/* An entry that the source lacks has lost every record of its protection, so it becomes private. */
+/* Gives the entry the mode that it has in the source, and the ACL of its parent directory. If the
+ * source lacks the entry, no record of its permissions remains, so it becomes private. */
 static void choose_from_source(const struct directory *d, const struct dir_value *live,
                                const struct dir_value *target, struct dir_entry *e)
 {
@@ -210,7 +220,8 @@ static void choose_from_source(const struct directory *d, const struct dir_value
     }
 }
 
-/* Applies --mode and the mount's acl= to an entry that the source brings into the directory. */
+/* Applies --mode to a new entry that comes from the source. If the entry's ACL is fully open, the
+ * ACL is dropped, so that the mount's acl= option applies. */
 static void apply_options(const struct directory *d, struct dir_entry *e)
 {
     if (d->mode >= 0) {
@@ -223,7 +234,8 @@ static void apply_options(const struct directory *d, struct dir_entry *e)
     }
 }
 
-/* Chooses the protection of the target's undecided entries, which the live version lacks. */
+/* Chooses the permissions for the entries of `target` that have none yet, because they do not exist
+ * in the published directory `live`. */
 static int choose_for_new(const struct directory *d, const struct publish_round *round,
                           struct dir_value *live, struct dir_value *target)
 {
@@ -279,7 +291,7 @@ int directory_store(struct directory *d, const struct publish_round *round,
     struct dir_value target = { 0 };
     dir_value_decode(value, &target);
     for (size_t i = 0; i < target.count; i++) {
-        /* An entry that stays needs no protection from the list. */
+        /* An entry that already exists keeps its permissions, so none have to be chosen for it. */
         const struct dir_entry *stays = dir_value_find(&d->current, &target.entries[i]);
         target.entries[i].protection.mode = stays ? stays->protection.mode : 0;
     }
@@ -292,7 +304,8 @@ int directory_store(struct directory *d, const struct publish_round *round,
     return err;
 }
 
-/* The names are read again, because the round may have changed the directory since its load. */
+/* The published directory is listed again, because this publisher may have changed it since
+ * directory_load. */
 int directory_write_copy(const struct directory *d, const struct publish_round *round,
                          const struct file_value *value, const char *path)
 {

@@ -3,52 +3,60 @@
 #define CTL_PUBLISH_DIRECTORY_H
 
 /*
- * The operations of a publisher whose value is a directory. The state machine sees only names and
- * bytes (core/dir_value.h), so this module remembers the versions that were read, and chooses the
- * protection of each entry that is created. The first of these models that has the entry decides:
+ * Implements the operations of `zkfsctl publish` for a directory. The state machine sees only names
+ * and bytes (core/dir_value.h), so this module remembers the versions that were read, and chooses
+ * the mode, owner and ACL of each entry that is created. It takes them from the first of these
+ * places that has an entry with the same path:
  *
- *   1. the published directory, for a copy in the history;
- *   2. the entries that this publisher has removed, for a restore;
+ *   1. the published directory, when a copy is written to the history;
+ *   2. the entries that this publisher has removed, when it restores the previous version;
  *   3. the newest copy in the history that has the entry;
- *   4. the source for the mode, and the directory above the entry for the ACL.
+ *   4. the source for the mode, and the entry's parent directory for the ACL.
  *
- * Each function prints the cause of a failure, except for -ESTALE, after which the caller loads
- * again.
+ * Each function prints the cause of a failure, except for -ESTALE. That error means a conflict with
+ * another writer, after which the caller loads the directory again.
  */
 #include "ctl/core/dir_value.h"
 #include "ctl/core/publish_sm.h"
 #include "ctl/publish/place.h"
 
-/* The caller sets the members before source, and zeroes the rest. */
+/* The state for publishing one directory. The caller sets the members before `source`, and zeroes
+ * the rest. */
 struct directory {
-    const struct place *place; /* of the published directory */
+    const struct place *place; /* the location of the published directory */
     const struct place *history;
-    int mode; /* of new files, from --mode; -1: none */
+    int mode; /* the mode for new files, from --mode, or -1 if none was given */
 
     struct dir_value source;
-    struct dir_value current; /* as directory_load has read it */
-    struct dir_value removed; /* the entries that the store deletes, with their protection */
-    size_t bytes_max;         /* of one request */
+    struct dir_value current; /* the published directory, as directory_load has read it */
+    struct dir_value removed; /* the entries that the publish deletes, with their permissions */
+    size_t bytes_max;         /* the maximum size of one ZooKeeper request */
 };
 
 void directory_fini(struct directory *d);
 
-/* Reads a local directory, or the latest version of a directory on a mount, and encodes it. */
+/* Reads a local directory, or the latest version of a directory on a mount, into `entries`, and
+ * encodes it into `out`. */
 int directory_read_input(const char *path, struct dir_value *entries, struct file_value *out);
-/* Checks that the mount has transactions, that the source fits one, and that --mode is stored. */
+/* Checks that the mount supports transactions, and that the source fits in one transaction. If
+ * --mode is given, also checks that the mount stores modes. */
 int directory_check_source(struct directory *d);
 /* Reads the published directory, which may be missing. */
 int directory_load(struct directory *d, struct file_value *out);
-/* Remembers what a restore will need. Fails if the store of the source could not be taken back. */
+/* Records the permissions of the entries that the publish will delete, so that a rollback can
+ * recreate them. Fails if a rollback would be impossible. */
 int directory_prepare_restore(struct directory *d);
-/* Replaces the loaded version, or creates the directory, by one transaction. */
+/* Replaces the version that directory_load has read with `value`, or creates the directory, in one
+ * transaction. */
 int directory_store(struct directory *d, const struct publish_round *round,
                     const struct file_value *value);
-/* Creates a copy for the history at this path, with its protection, by one transaction. */
+/* Writes a copy of `value` to this path in the history, with its modes, owners and ACLs, in one
+ * transaction. */
 int directory_write_copy(const struct directory *d, const struct publish_round *round,
                          const struct file_value *value, const char *path);
-/* Warns of each file that is more widely readable than --mode. Without that option, it warns of
- * each new file that is more widely readable than its source, but only at a terminal. */
+/* Prints a warning for each existing file that is more widely readable than --mode allows. Without
+ * that option, the function warns about each new file that is more widely readable than its source,
+ * but only at a terminal. */
 void directory_warn_if_exposed(const struct directory *d);
 
 #endif

@@ -17,7 +17,8 @@
 static const char acl_attribute[] = "user.zk.acl";
 static const char open_acl[] = "world:anyone:r\n";
 
-/* The ACL comes first, since reading it makes the mount learn a new mode. */
+/* The ACL is read before the call of stat, because reading the ACL makes the mount notice a changed
+ * mode. */
 int file_access_read(const char *path, struct protection *out)
 {
     struct stat st;
@@ -37,7 +38,9 @@ int file_access_read(const char *path, struct protection *out)
     return 0;
 }
 
-/* A mount without -o posix ignores or refuses these calls. There the ACL carries the stored mode and owner. */
+/* Gives the file the owner and mode of `model`, as far as the caller is permitted to. A mount
+ * without -o posix ignores or refuses these calls. On such a mount, the ACL carries the stored mode
+ * and owner. */
 static int set_owner_and_mode(int fd, const struct protection *model)
 {
     mode_t mode = model->mode & 0777;
@@ -57,8 +60,9 @@ static int set_acl(int fd, const char *acl)
     return fsetxattr(fd, acl_attribute, acl, strlen(acl), 0) == 0 ? 0 : -errno;
 }
 
-/* The kernel lets even the owner set an attribute only on a writable file. If the new ACL forbids
- * the second chmod, the file stays writable by its owner, which exposes nothing. */
+/* Sets the ACL of a read-only file by making the file writable for a moment. The kernel lets even
+ * the owner set an extended attribute only on a writable file. If the new ACL forbids the second
+ * chmod, the file stays writable by its owner, which exposes nothing. */
 static int set_acl_of_read_only_file(int fd, const char *acl)
 {
     struct stat st;
@@ -70,7 +74,7 @@ static int set_acl_of_read_only_file(int fd, const char *acl)
     return err;
 }
 
-/* The ACL comes last, since it may deny the mount any further change. */
+/* The ACL is set last, because it may forbid the mount to make any further change. */
 int file_access_set_like(int fd, const struct protection *model)
 {
     int err = set_owner_and_mode(fd, model);
@@ -89,7 +93,8 @@ int file_access_set_as_before(int fd, const struct protection *before)
     return file_access_set_like(fd, before);
 }
 
-/* Whether something on the way to a copy is as strict as a limit. */
+/* Records whether a copy, or a directory above it, is at least as strict as a given directory. The
+ * ACL and the mode are tracked separately. */
 struct coverage {
     bool of_acl, of_mode;
 };
@@ -113,8 +118,10 @@ static char *ascend(char *take_path)
     return parent;
 }
 
-/* A copy is protected like the file itself, and by the directories above only the copy. The mode of a mount point, or of a local
- * directory, protects nothing on another host. */
+/* Sets *is_covered if a copy of `file` in `dir` is protected at least as well as by the directory
+ * `above`. The copy is protected by the permissions of the file itself, and by those of its
+ * ancestors that are not also ancestors of the file. The modes of mount points and local
+ * directories do not count, because they protect nothing on another host. */
 static int check_directory(const char *above, const char *file, const char *dir, bool *is_covered)
 {
     struct protection limit;

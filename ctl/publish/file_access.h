@@ -2,17 +2,21 @@
 #ifndef CTL_PUBLISH_FILE_ACCESS_H
 #define CTL_PUBLISH_FILE_ACCESS_H
 
-/* Keeps the files of a history from every reader who cannot read the published file. Paths are absolute, without symbolic links. */
+/* Reads, copies and compares the permissions of files, so that a user who cannot read a published
+ * file cannot read its history either. All paths are absolute and contain no symbolic links. */
 #include "ctl/core/protection.h"
 
-/* The caller frees out->acl, also after a failure. */
+/* Reads the ACL, mode and owner of a file. The caller frees out->acl, even after a failure. */
 int file_access_read(const char *path, struct protection *out);
-/* Gives an empty file of mode 0600 the owner, mode and ACL of the model. If the caller may not set the group, the mode stays. */
+/* Gives an empty file of mode 0600 the owner, mode and ACL of `model`. If the caller may not set
+ * the group, the mode is left unchanged. */
 int file_access_set_like(int fd, const struct protection *model);
-/* The same for a deleted file that is created again. If its ACL restricted nobody, it keeps that of the mount's acl=. */
+/* Works like file_access_set_like, for a deleted file that is being created again. If the old ACL
+ * was fully open, the new file keeps the ACL that the mount's acl= option gave it. */
 int file_access_set_as_before(int fd, const struct protection *before);
-/* Looks for a directory above the file that excludes a reader of a copy in dir. Sets stricter to its path, which the caller frees,
- * or to NULL. */
+/* Searches for an ancestor of `file` that keeps out a user who could read a copy of the file in
+ * `dir`. Sets *stricter to the ancestor's path, which the caller frees, or to NULL if there is
+ * none. */
 int file_access_find_stricter(const char *file, const char *dir, char **stricter);
 
 #endif

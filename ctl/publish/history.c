@@ -40,7 +40,7 @@ static char *path_of_copy(const struct history *h, int64_t number)
     return xasprintf("%s/%" PRId64, h->dir, number);
 }
 
-/* ---- loading ----------------------------------------------------------------------------------------------------------- */
+/* ---- loading --------------------------------------------------------------------------------- */
 
 static int is_beside_log(const struct dirent *e)
 {
@@ -104,11 +104,12 @@ static int read_directory_copy(const char *path, struct file_value *out)
     }
     free(culprit);
     dir_value_clear(&entries);
-    /* A directory that the mount may not read shows as a file. */
+    /* The mount shows a directory that it may not read as a file. */
     return err == -ENOTDIR && files_is_unreadable(path) ? -EACCES : err;
 }
 
-/* Another publisher's copy can be private. */
+/* Reads the saved value with this number. EACCES is not an error, because another publisher's copy
+ * can be private; the value then counts as missing. */
 static int read_copy(const struct history *h, int64_t number, struct publish_copy *out)
 {
     char *path = path_of_copy(h, number);
@@ -135,7 +136,9 @@ int history_load(struct history *h, int lock, struct publish_round *round)
     return err;
 }
 
-/* The history is the only record of how a deleted directory above the file was protected. */
+/* Returns -EACCES if the file's parent directory is missing, and would be less protected than the
+ * history's file `model` if it were created. The history is the only record of how the deleted
+ * directory was protected. */
 static int check_missing_parent(const struct history *h, const char *model)
 {
     char *parent = files_parent(h->file->path);
@@ -169,7 +172,7 @@ int history_read_last_protection(const struct history *h, const struct publish_r
     return err;
 }
 
-/* ---- saving ------------------------------------------------------------------------------------------------------------ */
+/* ---- saving ---------------------------------------------------------------------------------- */
 
 static int read_protection(struct history *h)
 {
@@ -196,7 +199,7 @@ static int read_protection(struct history *h)
     return store_report("check the protection of", h->dir, err);
 }
 
-/* Removes the log or a copy, which may be a directory. */
+/* Removes the log or a saved value from the history. A saved value may be a directory. */
 static int remove_file(const char *path)
 {
     if (unlink(path) == 0) {
@@ -205,7 +208,8 @@ static int remove_file(const char *path)
     return errno == EISDIR ? dir_store_remove(path) : -errno;
 }
 
-/* Removes a file that the log does not list. If the lock is lost, the file may be the next holder's. */
+/* Removes a file that the log does not list. Returns -EIO instead if the history's lock has been
+ * lost, because the file could then belong to the next holder of the lock. */
 static int remove_unlisted(const struct history *h, const char *path)
 {
     char lease[64];
@@ -215,7 +219,9 @@ static int remove_unlisted(const struct history *h, const char *path)
     return remove_file(path);
 }
 
-/* Replaces the leftover of an interrupted round, which a reader may have open under an earlier mode. */
+/* Creates a file with the given bytes and the permissions of `model`. A file left by an interrupted
+ * attempt is removed instead of reused, because a reader may have opened it under an earlier
+ * mode. */
 static int create_protected(const struct history *h, const char *path, const struct buf *bytes,
                             const struct protection *model)
 {
@@ -232,8 +238,9 @@ static int create_protected(const struct history *h, const char *path, const str
     return err;
 }
 
-/* The header precedes the first copy, since a directory with files and no log is refused.
- * The log is rewritten later, so its owner may write it even if the file is read-only. */
+/* Creates the log with only its header. This happens before the first value is saved, because a
+ * history that has files but no log is refused. The log is rewritten later, so its owner may write
+ * it even if the published file is read-only. */
 static int create_log(struct history *h, const struct history_log *log)
 {
     struct protection writable = h->protection;
@@ -276,7 +283,8 @@ static int write_log(struct history *h, const struct history_log *log)
     return store_report("write", h->log, err);
 }
 
-/* A failure only delays a deletion until the next save. */
+/* Deletes the saved values that have expired. A deletion that fails is tried again at the next
+ * save. */
 static void delete_expired(const struct history *h, const struct history_log *log)
 {
     struct dirent **names = NULL;

@@ -14,7 +14,7 @@
 
 enum { SYNC_TRIES = 5 };
 
-/* Cuts the last name off an absolute path. Returns false for the root. */
+/* Removes the last component from an absolute path. Returns false if the path is the root. */
 static bool cut_name(char *path)
 {
     char *slash = strrchr(path, '/');
@@ -25,7 +25,9 @@ static bool cut_name(char *path)
     return true;
 }
 
-/* Unlike files_reach_leader, this waits for a mount that is reconnecting. A lost connection fails the request with EIO. */
+/* Syncs the mount that contains an existing path. Unlike files_reach_leader, this function waits
+ * for a mount that is reconnecting. It retries after EIO, which is how the request fails if the
+ * connection is lost. */
 static int sync_existing(const char *path)
 {
     int err = -EIO;
@@ -33,7 +35,7 @@ static int sync_existing(const char *path)
         err = getxattr(path, "user.zk.sync", NULL, 0) < 0 ? -errno : 0;
     }
     if (err == -ENODATA || err == -EOPNOTSUPP) {
-        return files_check_mount(path); /* a mount of 0.2.0 lacks the attribute */
+        return files_check_mount(path); /* a mount of zkfs 0.2.0 lacks this attribute */
     }
     return files_name_outage(path, err);
 }
@@ -49,7 +51,8 @@ int place_sync(const char *path)
     return err;
 }
 
-/* Appends missing names to a path without links. Returns NULL if one is "..", which the kernel would not resolve either. */
+/* Appends the components in `names`, which do not exist yet, to the resolved path `dir`. Returns
+ * the new path, or NULL if a component is "..", which the kernel could not resolve either. */
 static char *join_names(const char *dir, const char *names)
 {
     struct buf path = BUF_EMPTY;
@@ -68,7 +71,8 @@ static char *join_names(const char *dir, const char *names)
     return buf_take_str(&path);
 }
 
-/* Whether this is the file of dir_data=. */
+/* Returns true if the file has the same znode as its parent directory. That is the case for the
+ * file through which the option dir_data= shows a directory's data. */
 static bool has_znode_of_parent(const char *file, const char *znode)
 {
     char above[PATH_MAX] = "";
@@ -97,7 +101,8 @@ static int resolve(struct place *p, const char *existing, const char *missing)
     }
     p->device = st.st_dev;
     p->path = join_names(p->existing, missing);
-    /* A missing file of dir_data= looks like a child, so an existing one gets the same name. */
+    /* The option dir_data= shows a directory's data as a file. While that file is missing, it looks
+     * like an ordinary child. It is therefore named like a child when it exists too. */
     bool is_dir_data = S_ISREG(st.st_mode) && has_znode_of_parent(p->existing, znode);
     p->znode = join_names(znode, is_dir_data ? files_base_name(p->existing) : missing);
     return p->path ? 0 : -ENOENT;

@@ -2,25 +2,28 @@
 #ifndef CTL_PUBLISH_PLACE_H
 #define CTL_PUBLISH_PLACE_H
 
-/* A path on a mount whose last names may not exist yet. */
+/* Resolves a path on a zkfs mount to its znode, even if the last components of the path do not
+ * exist yet. */
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* All zero is good for place_fini. */
+/* A resolved path. It is safe to pass a zeroed struct to place_fini. */
 struct place {
-    char *path;     /* absolute, without symbolic links */
-    char *existing; /* the path, or its nearest ancestor that existed */
-    char *znode;    /* the path in the ensemble, which a bind mount does not change */
+    char *path;     /* the absolute path, without symbolic links */
+    char *existing; /* the path itself if it existed, or else its nearest existing ancestor */
+    char *znode;    /* the path in ZooKeeper, which a bind mount does not change */
     dev_t device;
 };
 
-/* Makes the mount of an absolute path show all that the ensemble has committed. */
+/* Syncs the mount that contains this absolute path, so that it shows every change that the ensemble
+ * has committed. */
 int place_sync(const char *path);
 
-/* Resolves an absolute path. A dangling link gives -ENOENT. */
+/* Resolves an absolute path into p. Returns -ENOENT for a dangling symbolic link. */
 int place_init(struct place *p, const char *path);
 void place_fini(struct place *p);
-/* Removes the empty directories of the path that place_init did not find. */
+/* Removes the directories along the path that did not exist when place_init ran, if they are
+ * empty. */
 void place_remove_new_directories(const struct place *p);
 
 #endif

@@ -39,7 +39,8 @@ int store_read(const char *path, struct file_value *out)
     return err;
 }
 
-/* A mount without -o posix ignores or refuses the mode. */
+/* Sets the mode that the umask gives to a new file. EPERM is not an error, because a mount without
+ * -o posix ignores or refuses the mode. */
 static int apply_umask(int fd)
 {
     mode_t mask = umask(0);
@@ -47,8 +48,9 @@ static int apply_umask(int fd)
     return fchmod(fd, 0666 & ~mask) == 0 || errno == EPERM ? 0 : -errno;
 }
 
-/* Tests the mount with an empty file of the caller's, which is left with mode 0600. A mount without
- * -o posix may show any other mode by its umask=, but it never shows a file as executable. */
+/* Returns -CTL_ENOMODES if the mount does not store modes. The test makes the caller's empty file
+ * executable, and on success leaves it with mode 0600. A mount without -o posix can show any other
+ * mode through its umask= option, but it never shows a file as executable. */
 static int check_modes_are_stored(int fd)
 {
     struct stat st;
@@ -105,7 +107,8 @@ bool store_ignores_modes(const char *path)
     return ignores;
 }
 
-/* If this host has removed, renamed or replaced the file, fsync succeeds and stores nothing at the path. */
+/* Returns true if the open file is still at this path. If this host has removed, renamed or
+ * replaced the file, fsync succeeds but stores nothing at the path. */
 static bool is_at_path(int fd, const char *path)
 {
     struct stat opened;
@@ -114,7 +117,9 @@ static bool is_at_path(int fd, const char *path)
            opened.st_ino == named.st_ino;
 }
 
-/* A file with a scratch name has no znode until fsync, and an editor's swap file has none even then. */
+/* Makes sure that a file that was just renamed to `path` is stored in ZooKeeper. If its name looks
+ * like that of a temporary file, it has no znode until fsync. An editor's swap file has no znode
+ * even then, so it is removed and the result is -EINVAL. */
 static int store_renamed(int fd, const char *path)
 {
     if (fsync(fd) != 0) {
@@ -130,8 +135,9 @@ static int store_renamed(int fd, const char *path)
     return -EINVAL;
 }
 
-/* With O_EXCL the mount would create the znode empty, and followers could install that. The close comes last, so that
- * a watcher on this host gets IN_CLOSE_WRITE for the new name. */
+/* Creates the file under a temporary name, and renames it into place. With O_EXCL on the final
+ * name, the mount would create an empty znode, which followers could install. The file is closed
+ * last, so that a watcher on this host gets IN_CLOSE_WRITE for the final name. */
 static int create_by_rename(const char *path, const struct buf *bytes,
                             const struct store_access *access)
 {
@@ -151,7 +157,9 @@ static int create_by_rename(const char *path, const struct buf *bytes,
     return err;
 }
 
-/* For the file of dir_data=, which has its directory's znode, and for a value that fits a setData but no create. */
+/* Creates the file directly under its final name, when a rename is impossible. This is needed for
+ * the file of dir_data=, which shares its directory's znode, and for a value that fits in a setData
+ * request but not in a create request. */
 static int create_in_place(const char *path, const struct buf *bytes,
                            const struct store_access *access)
 {
@@ -177,14 +185,16 @@ int store_create(const char *path, const struct buf *bytes, const struct store_a
     if (!err) {
         err = create_by_rename(path, bytes, access);
     }
-    if (err == -EXDEV) { /* the mount has found that a plain copy exposes nothing */
+    if (err == -EXDEV) { /* The mount returns EXDEV only if a plain copy would expose nothing. */
         err = create_in_place(path, bytes, access);
     }
     free(parent);
     return err == -EEXIST ? -ESTALE : err;
 }
 
-/* Root passes access, and an open raises events. So only a file whose mode shows a denial is opened. */
+/* Opening the file raises inotify events, so the function first tries access(2). Root always passes
+ * that check, so the mode is tested too. The file is opened only if one of these checks suggests a
+ * denial. */
 bool store_is_denied(const char *path)
 {
     struct stat st;
@@ -197,8 +207,9 @@ bool store_is_denied(const char *path)
     return is_denied;
 }
 
-/* The mount stores what a killed writer has written. So one request must cover all old bytes, and the kernel sends 1 MB in one
- * request only from a page-aligned buffer. */
+/* Writes the bytes at the start of the file, padded with newlines to the old length. The mount
+ * stores whatever a killed writer has written, so a single FUSE request must overwrite all the old
+ * bytes. The buffer is page-aligned, because only then does the kernel send 1 MB in one request. */
 static int write_padded(int fd, const struct buf *bytes, size_t old_len)
 {
     size_t len = buf_readable(bytes);
@@ -214,7 +225,8 @@ static int write_padded(int fd, const struct buf *bytes, size_t old_len)
     return err;
 }
 
-/* Without O_TRUNC, the mount's setData is conditional on the version that the descriptor has read. */
+/* Overwrites the file and stores it. The file was opened without O_TRUNC, so the mount's setData
+ * succeeds only if the znode still has the version that this descriptor has read. */
 static int overwrite(int fd, const struct buf *bytes, size_t old_len)
 {
     int err = write_padded(fd, bytes, old_len);

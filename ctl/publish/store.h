@@ -2,7 +2,8 @@
 #ifndef CTL_PUBLISH_STORE_H
 #define CTL_PUBLISH_STORE_H
 
-/* Reads and conditional writes of whole files on a mount. No function follows a final symbolic link. */
+/* Reads, creates and conditionally replaces whole files on a zkfs mount. No function follows a
+ * symbolic link in the last component of a path. */
 #include <stdbool.h>
 
 #include "ctl/core/file_value.h"
@@ -10,32 +11,36 @@
 
 enum { STORE_BYTES_MAX = 64 << 20 };
 
-/* How a new file is protected. Without either member, the umask decides its mode. */
+/* The permissions for a new file. If neither member is set, the umask determines the mode. */
 struct store_access {
-    const struct protection
-        *before; /* of the deleted file, for file_access_set_as_before; NULL: none */
-    int mode;                        /* takes precedence over the mode in before; -1: none */
+    const struct protection *before; /* the permissions of the file before its deletion, or NULL */
+    int mode;                        /* overrides the mode in `before`; -1 if not set */
 };
 
-/* Reads the stored bytes. A missing file is no error. */
+/* Reads the bytes that are stored in the file's znode. A missing file is not an error, and sets
+ * out->exists to false. */
 int store_read(const char *path, struct file_value *out);
-/* Creates a file with its bytes and its protection in one step, after its parents. Returns -ESTALE
- * if the name exists, and -CTL_ENOMODES if a mode is given and the mount does not store modes.
- * SIGKILL can leave a file .NAME.XXXXXX beside the new file. */
+/* Creates any missing parent directories, and then creates the file with its bytes and its
+ * permissions in one step. Returns -ESTALE if the name exists, and -CTL_ENOMODES if a mode is given
+ * but the mount does not store modes. SIGKILL can leave a temporary file .NAME.XXXXXX beside the
+ * new file. */
 int store_create(const char *path, const struct buf *bytes, const struct store_access *access);
 /* Returns whether the mount of an existing file is known to ignore or refuse modes. The test needs
  * a temporary file beside that file, so the result is false if the caller may not create one. */
 bool store_ignores_modes(const char *path);
-/* Whether a write is known to be denied. */
+/* Returns true if the caller is known to lack permission to write the file. */
 bool store_is_denied(const char *path);
-/* Compare-and-set: -ESTALE if the file does not have the expected bytes. SIGKILL can leave the new bytes padded (file_value_is_padded). */
+/* Replaces the file's contents by compare-and-set. Returns -ESTALE if the file does not have the
+ * expected bytes. SIGKILL can leave the new bytes padded with newlines to the old length
+ * (file_value_is_padded). */
 int store_replace(const char *path, const struct file_value *expected, const struct buf *bytes);
-/* Whether a change that failed with this error may have been applied, or may succeed when the mount has a server again. */
+/* Returns true if the error means that the mount or its server was unavailable. The failed change
+ * may then have been applied, or may succeed later. */
 bool store_is_outage(int err);
 
-/* Prints "cannot VERB PATH" with the cause, unless err is 0 or -ESTALE. That errno means a conflict
- * with another writer, after which the caller tries again. Returns err as files_name_outage has
- * translated it. */
+/* Prints "cannot VERB PATH" with the cause, unless err is 0 or -ESTALE. -ESTALE means a conflict
+ * with another writer, after which the caller tries again. Returns err after translating it with
+ * files_name_outage. */
 int store_report(const char *verb, const char *path, int err);
 
 #endif
