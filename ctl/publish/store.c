@@ -63,7 +63,7 @@ static int check_modes_are_stored(int fd)
     return fchmod(fd, S_IRUSR | S_IWUSR) == 0 ? 0 : -errno;
 }
 
-static int file_access_set_new(int fd, const struct store_access *access)
+static int protect_new(int fd, const struct store_access *access)
 {
     if (access->mode < 0) {
         return access->before ? file_access_set_as_before(fd, access->before) : apply_umask(fd);
@@ -82,7 +82,7 @@ static int file_access_set_new(int fd, const struct store_access *access)
 
 static int fill_temporary(int fd, const struct buf *bytes, const struct store_access *access)
 {
-    int err = file_access_set_new(fd, access);
+    int err = protect_new(fd, access);
     return err ? err : files_write(fd, buf_head(bytes), buf_readable(bytes));
 }
 
@@ -168,7 +168,7 @@ static int create_in_place(const char *path, const struct buf *bytes,
     if (fd < 0) {
         return -errno;
     }
-    int err = access->mode < 0 ? 0 : file_access_set_new(fd, access);
+    int err = access->mode < 0 ? 0 : protect_new(fd, access);
     if (err) {
         unlink(path);
     } else {
