@@ -128,6 +128,7 @@ enum proc_query_kind {
     PROC_QUERY_HAS_WRITER,
     PROC_QUERY_IS_TRUNCATE,    /* whether the thread's current system call is truncate(2) */
     PROC_QUERY_EDITS_IN_PLACE, /* whether the thread's command line has the option -i.tmp */
+    PROC_QUERY_IS_IN_GROUP,    /* whether proc_query.group is a supplementary group of the thread */
     PROC_QUERY_COUNT,
 };
 
@@ -137,6 +138,7 @@ struct proc_query {
     enum proc_query_kind kind;
     pid_t thread;
     pid_t opener;
+    gid_t group;
     /* The file's inode number. A path could not identify the file, because paths differ inside a
      * container. */
     uint64_t st_ino;

@@ -13,6 +13,7 @@
 #include "fusefs/core/control/update_plan.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/former_acl.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/notify/invalidation.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/reply/precheck.h"
@@ -31,6 +32,7 @@ struct update {
     /* Reference-counted; a copy of the text that was written to .zk/update. Later writes to the
      * file do not change this copy. */
     struct value *text;
+    struct update_user user;
     struct update_plan plan;
     size_t pending; /* reads in flight, plus one while they are being sent */
     int tries;
@@ -88,9 +90,19 @@ static void on_cache_current(void *arg, int rc)
     }
 }
 
-/* Waits until the mount shows the result of the multi request. The server sends the watch events
- * for the changes before it replies to the request. It is therefore enough to wait for the reads
- * and invalidations that those events have caused. */
+static void on_barrier_read(void *arg, const struct zkc_result *result)
+{
+    struct update *u = arg;
+    if (result->rc == ZOK || result->rc == ZNONODE || result->rc == ZNOAUTH) {
+        background_after_urgent(u->r.core, on_cache_current, u);
+    } else {
+        on_cache_current(u, result->rc);
+    }
+}
+
+/* Waits until the mount shows the result of the multi request. The server has sent the request's
+ * watch events before its reply, but the reads that those events caused are still in flight. The
+ * server answers in order, so the reply to one more read follows the replies to those reads. */
 static void await_cache(struct update *u)
 {
     for (int i = 0; i < u->plan.step_count; i++) {
@@ -98,7 +110,7 @@ static void await_cache(struct update *u)
             former_acl_forget(u->r.core, u->plan.steps[i].path);
         }
     }
-    background_after_urgent(u->r.core, on_cache_current, u);
+    zk_request_exists(u->r.core, u->plan.dir->path, 0, on_barrier_read, u);
 }
 
 static const char *explain_refusal(int rc)
@@ -224,11 +236,9 @@ static void on_acl(void *arg, const struct zkc_result *result)
 static void read_nodes(struct update *u)
 {
     struct core *core = u->r.core;
-    const struct handle *h = u->handle;
-    const struct inode *dir = inode_owner(h->inode);
-    const struct update_user user = { h->opener.uid, h->opener.gid, u->r.thread };
+    const struct inode *dir = inode_owner(u->handle->inode);
     struct update_fault fault =
-        update_plan_init(&u->plan, core, user, dir->path, u->text->bytes, u->text->len);
+        update_plan_init(&u->plan, core, u->user, dir->path, u->text->bytes, u->text->len);
     if (!fault.err && dir->dead) {
         fault = (struct update_fault){ ESTALE, 0, "the directory has been deleted" };
     }
@@ -244,6 +254,35 @@ static void read_nodes(struct update *u)
         zk_request_get_acl(core, node->path, ZKC_MANY, on_acl, node);
     }
     end_read(u);
+}
+
+static void on_group_known(void *arg, const struct proc_query *query)
+{
+    struct update *u = arg;
+    if (query->found) {
+        u->user.shared_gid = query->group;
+    }
+    read_nodes(u);
+}
+
+/* Finds out whose permissions apply, and then starts the reads. A team usually shares a directory
+ * through a supplementary group, which only /proc shows. If /proc hides the caller, the group
+ * grants nothing. */
+static void identify_user(struct update *u)
+{
+    struct core *core = u->r.core;
+    const struct opener *opener = &u->handle->opener;
+    gid_t group = posix_shown(core, inode_owner(u->handle->inode)).gid;
+    u->user = (struct update_user){ opener->uid, opener->gid, opener->gid, u->r.thread };
+    bool may_matter = core->options->posix && opener->uid != 0 && opener->gid != group;
+    if (may_matter && u->r.uid == opener->uid) {
+        const struct proc_query query = { .kind = PROC_QUERY_IS_IN_GROUP,
+                                          .thread = u->r.thread,
+                                          .group = group };
+        action_proc_query(core, query, on_group_known, u);
+    } else {
+        read_nodes(u);
+    }
 }
 
 /* ---- the file's operations ------------------------------------------------------------------- */
@@ -275,7 +314,7 @@ static void update_fsync(struct request *r, struct handle *h)
     }
     u->handle = handle_ref(h);
     u->text = text;
-    read_nodes(u);
+    identify_user(u);
 }
 
 /* Handles a write to .zk/update by appending the bytes, regardless of the file offset. This ensures

@@ -168,8 +168,10 @@ static bool is_owner(const struct update_plan *plan, const struct update_node *n
 static bool is_allowed(const struct update_plan *plan, const struct update_node *node,
                        unsigned wanted)
 {
+    const struct metadata m = metadata_of(plan, node);
+    gid_t gid = m.gid == plan->user.shared_gid ? m.gid : plan->user.gid;
     return is_unrestricted(plan) || node->presence == UPDATE_NEW ||
-           posix_surely_grants(metadata_of(plan, node), plan->user.uid, plan->user.gid, wanted);
+           posix_surely_grants(m, plan->user.uid, gid, wanted);
 }
 
 /* Checks that each directory from plan->dir down to `dir` exists and grants the wanted permissions.
@@ -356,7 +358,8 @@ static struct update_fault choose_metadata(const struct update_plan *plan,
                           .mode = (uint16_t)item->mode,
                           .uid = item->has_owner ? item->uid : plan->user.uid,
                           .gid = item->has_owner ? item->gid : inherited_gid };
-    bool is_own_group = plan->user.uid == 0 || m.gid == plan->user.gid;
+    bool is_own_group =
+        plan->user.uid == 0 || m.gid == plan->user.gid || m.gid == plan->user.shared_gid;
     if ((plan->user.uid != 0 && m.uid != plan->user.uid) ||
         (!is_own_group && m.gid != inherited_gid)) {
         return fault_of(EPERM, "this user may not give the entry that owner or group");

@@ -26,6 +26,9 @@ struct core;
 struct update_user {
     uid_t uid;
     gid_t gid;
+    /* The group of the directory that contains .zk/update, if the user is known to be a member of
+     * that group. Otherwise it equals gid. The mount knows no other supplementary group. */
+    gid_t shared_gid;
     pid_t thread;
 };
 

@@ -83,6 +83,15 @@ def test_list_is_one_transaction_that_every_watcher_sees(tree, mount, new_mount,
         assert seen == {"d/a", "d/sub/b", "d/old", "d/new ä", "d/sub/dir"}
 
 
+def test_mount_shows_the_result_when_fsync_returns(tree, tap, new_mount):
+    """The kernel has cached a missing name and a size, and the mount is far from its server."""
+    mount = new_mount(hosts=tap.hosts)
+    assert (os.stat(mount / "d/a").st_size, os.path.exists(mount / "d/new")) == (3, False)
+    tap.pace = 0.02
+    apply(mount / "d", put("create 0644", "new", b"x"), put("set any", "a", b"longer"))
+    assert (os.path.exists(mount / "d/new"), os.stat(mount / "d/a").st_size) == (True, 6)
+
+
 def test_the_script_of_the_manual(bench, mount, zk):
     (_, script), = read_blocks("docs/reference/update.md")
     for name in "cert.pem", "key.pem":
@@ -169,9 +178,9 @@ def test_user_can_do_no_more_than_by_ordinary_calls(bench, tree, new_mount, zk):
     for name in "", "a":
         os.chown(d / name, USER, USER)
 
-    def result(*items):
+    def result(*items, groups="--clear-groups"):
         bench.path("list").write_bytes(text_of(*items))
-        as_user = f"setpriv --reuid {USER} --regid {USER} --clear-groups"
+        as_user = f"setpriv --reuid {USER} --regid {USER} {groups}"
         done = bench.run(["sh", "-c", f"cd {d} && {as_user} dd of=.zk/update conv=fsync status=none <{bench.path('list')}"], check=False)
         return done.stderr.strip().rpartition(": ")[2] if done.returncode else "applied"
 
@@ -187,6 +196,11 @@ def test_user_can_do_no_more_than_by_ordinary_calls(bench, tree, new_mount, zk):
     assert state(zk) == before
     assert result(put("set any", "a", b"x"), "delete any same", "check any sub/b", put("create 0600", "mine", b"x")) == "applied"
     assert os.stat(d / "mine").st_uid == USER
+    for name, bits in ("", 0o2777), ("sub", 0o2775):
+        os.chown(d / name, 0, OTHER)
+        (d / name).chmod(bits)
+    assert result("delete any sub/b", groups=f"--groups {OTHER}0,1{OTHER}") == os.strerror(errno.EACCES)
+    assert result("delete any sub/b", groups=f"--groups 7,{OTHER}") == "applied"
 
 
 def test_change_by_another_client_just_before_the_transaction_fails_the_check(tree, tap, new_mount, zk):
