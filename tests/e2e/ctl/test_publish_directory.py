@@ -165,6 +165,16 @@ def test_new_entries_get_the_mode_of_their_source_and_the_acl_of_their_directory
         assert all(zk.get_acls(f"/{top}/{name}")[0][0] == LOCAL[0] for name in ("sub", "sub/key", "more/file"))
 
 
+def test_private_file_is_not_exposed_by_an_earlier_copy_of_its_name(bench, ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    for number, bits in enumerate([0o644, None, 0o600]):
+        source = make(bench, f"source{number}", {"main": b"1", **({"token": b"secret"} if bits else {})})
+        if bits:
+            (source / "token").chmod(bits)
+        bench.run([ZKFSCTL, *words_of(mount, source)])
+    assert [(mount / top / "token").stat().st_mode & 0o777 for top in ("conf", "history/3")] == [0o640, 0o640]
+
+
 def test_round_trips_do_not_grow_with_the_files(bench, ctl, new_mount, server, zk):
     trips = {}
     for count in 10, 200:
