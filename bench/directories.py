@@ -2,7 +2,6 @@
 """The sequential round trips of `zkfsctl publish` for a directory, as the directory grows."""
 import shutil
 from pathlib import Path
-from typing import Any
 
 from harness.bench import Bench
 from harness.ctl import ZKFSCTL
