@@ -6,7 +6,6 @@ import pytest
 
 from harness import rawzk
 from harness.bench import BROKEN_LINE
-from harness.ctl import await_log
 from harness.waiting import wait_for
 
 FILES = ["a", "b", "sub/c", "sub/d"]
@@ -35,7 +34,7 @@ def installed(bench):
     return [bench.path(f"etc/{name}").read_text().strip() for name in FILES]
 
 
-def test_transaction_during_the_read_makes_the_follower_read_again(bench, ctl, conf, new_mount, tap, zk):
+def test_transaction_during_the_read_makes_the_follower_read_again(bench, tap, ctl, conf, new_mount, zk):
     mount = new_mount(hosts=tap.hosts)
     versions = [1]
     tap.on_request = lambda asked: asked == (rawzk.GET_DATA, "/conf/sub/d") and versions and commit(zk, versions.pop())
@@ -43,19 +42,26 @@ def test_transaction_during_the_read_makes_the_follower_read_again(bench, ctl, c
     assert installed(bench) == ["1"] * 4
 
 
-def test_directory_that_changes_too_fast_is_reported(bench, ctl, conf, new_mount, tap, zk):
+def test_directory_that_changes_too_fast_is_reported(bench, tap, ctl, conf, new_mount, zk):
     mount = new_mount(hosts=tap.hosts)
     versions = itertools.count(1)
-    tap.on_request = lambda asked: asked == (rawzk.GET_DATA, "/conf/sub/d") and commit(zk, next(versions))
-    follower = ctl.start("follow", mount / "conf", "--to", "etc", "--", "sh", "-c", "sort -u etc/? etc/sub/? | wc -l >>loads")
-    await_log(follower, "changes faster than it can be read")
+    # The read of each file outdates the other files, unless the mount reads them all in one burst.
+    reads = [(rawzk.GET_DATA, f"/conf/{name}") for name in FILES]
+    tap.on_request = lambda asked: asked in reads and commit(zk, next(versions))
+    follower = ctl.start("follow", mount / "conf", "--to", "etc", "--debounce", 0, "--", "sh", "-c", "sort -u etc/? etc/sub/? | wc -l >>loads")
+
+    def is_reported():
+        commit(zk, next(versions))  # makes the follower read again if it has caught up
+        return "changes faster than it can be read" in follower.log()
+
+    wait_for("the follower reports the directory", is_reported)
     tap.on_request = lambda asked: None
     wait_for("the follower has loaded a version", lambda: ctl.lines("loads"))
     assert set(ctl.lines("loads")) == {"1"}
 
 
 @pytest.mark.parametrize("data", [b"", b"heartbeat"], ids=["empty", "data"])
-def test_client_that_keeps_setting_the_directory_starves_no_follower(bench, ctl, conf, new_mount, tap, zk, data):
+def test_client_that_keeps_setting_the_directory_starves_no_follower(bench, tap, ctl, conf, new_mount, zk, data):
     mount = new_mount(hosts=tap.hosts)
     tap.on_request = lambda asked: asked.op in READS and zk.set("/conf", data)
     done = ctl.run("follow", mount / "conf", "--to", "etc", "--once")
@@ -64,7 +70,7 @@ def test_client_that_keeps_setting_the_directory_starves_no_follower(bench, ctl,
 
 
 @pytest.mark.own_server(tickTime=500)
-def test_directory_is_installed_from_the_disk_cache(bench, ctl, conf, new_mount, tap):
+def test_directory_is_installed_from_the_disk_cache(bench, tap, ctl, conf, new_mount):
     bench.expect_log(BROKEN_LINE, r" WARN +cache no server answers")
     mount = new_mount(hosts=tap.hosts, options=["session_timeout=2", f"cache_dir={bench.path('cache')}"])
     wait_for("there is a copy", lambda: mount.session()["cache"] == "current")

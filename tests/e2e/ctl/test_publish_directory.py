@@ -107,7 +107,7 @@ def test_bad_input_changes_nothing(bench, ctl, mount, zk):
         assert versions() == before, words
 
 
-def test_change_that_the_publisher_has_not_seen_is_kept(bench, ctl, new_mount, tap, zk):
+def test_change_that_the_publisher_has_not_seen_is_kept(bench, tap, ctl, new_mount, zk):
     mount = new_mount(hosts=tap.hosts)
     assert ctl.run("publish", make(bench, "one", {"a": b"1", "b": b"1"}), mount / "conf").returncode == 0
     reads = itertools.count()  # the mount reads the new name only when it has the whole list
@@ -117,7 +117,7 @@ def test_change_that_the_publisher_has_not_seen_is_kept(bench, ctl, new_mount, t
 
 
 @pytest.mark.parametrize("before", [False, True], ids=["reply", "request"])
-def test_lost_transaction_is_stored_once(bench, ctl, new_mount, tap, zk, before):
+def test_lost_transaction_is_stored_once(bench, tap, ctl, new_mount, zk, before):
     bench.expect_log(BROKEN_LINE, "the outcome of an update is unknown")
     mount = new_mount(hosts=tap.hosts)
     assert ctl.run("publish", make(bench, "one", {"a": b"1"}), mount / "conf").returncode == 0
