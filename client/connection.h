@@ -45,7 +45,8 @@ ssize_t connection_recv(struct connection *c, void *data, size_t len, int flags)
 /* Queues an extra request between two of the caller's requests. Returns false if one of the
  * caller's requests is only partly written, or if the buffer is full. */
 bool connection_insert(struct connection *c, const void *frame, size_t len);
-/* While hides is true, the connection clears the watch flag in outgoing read requests. */
+/* While hides is true, the connection clears the watch flag in outgoing read requests. The flag is
+ * left unchanged if the output buffer is full. */
 void connection_hide_watches(struct connection *c, bool hides);
 /* Sends the buffered requests. Returns false if the socket is full, in which case the caller
  * retries after POLLOUT. */

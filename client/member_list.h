@@ -23,8 +23,8 @@ struct member_list_rules {
  * be empty. The caller frees the result. */
 char *member_list_parse(const char *text, size_t len, const struct member_list_rules *rules);
 
-/* Returns true if a host name or numeric address refers to the loopback interface. A port may
- * follow the host, and an IPv6 address must be in brackets. */
+/* Returns true if the host is "localhost" or the IPv6 loopback address, or begins with "127.". No
+ * name is resolved. A port may follow the host, and an IPv6 address must be in brackets. */
 bool member_list_is_loopback(const char *host);
 
 #endif

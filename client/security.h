@@ -54,9 +54,9 @@ const char *security_check_login(const struct security *s);
 /* Validates the settings, and checks that the TLS files can be loaded. Returns 0, or returns
  * -EINVAL and sets *error to a one-line message that the caller frees. */
 int security_check(const struct security *s, char **error);
-/* Disables core dumps if the settings involve secrets, and selects the Kerberos credential cache.
- * Call it before starting any threads. Returns 0, or returns -EINVAL and sets *error to a one-line
- * message that the caller frees. */
+/* Disables core dumps if the settings include credentials, a keytab or a key store. Also selects
+ * the Kerberos credential cache. Call it before starting any threads. Returns 0, or returns -EINVAL
+ * and sets *error to a one-line message that the caller frees. */
 int security_begin(struct security *s, char **error);
 /* Loads the TLS files into a new context. Returns NULL if TLS is disabled. It also returns NULL on
  * failure, and then sets *error to a one-line message that the caller frees. */

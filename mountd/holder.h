@@ -25,7 +25,7 @@
 
 enum holder_message {
     /* No message: the mount has no guard process (guard.h), or that process has closed the
-     * connection. */
+     * connection or has not replied in time. */
     HOLDER_NONE = 0,
     HOLDER_SERVED = 'S', /* the mount's daemon is running */
     /* The mount's daemon has exited. The guard process, which keeps the mount open between daemons,
@@ -53,15 +53,16 @@ int holder_listen(const char *mountpoint);
 int holder_accept(int listener);
 
 /* Connects to the guard process, which keeps the mount open between daemons. Returns the guard's
- * first message, or HOLDER_NONE if the mount has no guard. For any other result, the caller must
- * close the descriptors in *out. */
+ * first message, or HOLDER_NONE if no guard of the same user replies within a minute. For any other
+ * result, the caller must close the descriptors in *out. */
 enum holder_message holder_connect(const char *mountpoint, struct holder_fds *out);
 void holder_close(struct holder_fds *fds);
 
 /* Finds out whether a daemon serves the mount, by connecting to the guard process, which keeps the
  * mount open between daemons. Returns HOLDER_SERVED if a daemon is running, HOLDER_VACANT if only
- * the guard is left, or HOLDER_NONE if there is no guard. The function waits briefly, in case the
- * daemon has just been killed. It never sends a FUSE request, which could block. */
+ * the guard is left, or HOLDER_NONE if no guard of the same user replies within a minute. After
+ * HOLDER_SERVED the function waits briefly, in case the daemon has just been killed. It never sends
+ * a FUSE request, which could block. */
 enum holder_message holder_probe(const char *mountpoint);
 
 /* Sends a packet, together with the descriptors in fds up to the first that is -1. fds may be NULL.

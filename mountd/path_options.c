@@ -14,10 +14,10 @@
 
 #define AT(field) offsetof(struct mountd_options, field)
 
-/* The options that name local files. refused_from is the first start_kind for which the option's
- * path must be outside the mount point. Most options have this restriction only when the daemon
- * takes over a running mount. A daemon that makes a new mount reads its credentials before it
- * mounts, and writes its pid file once it is serving. */
+/* The options that name local files, except for kerberos_ccache=. refused_from is the first
+ * start_kind for which the option's path must be outside the mount point. Most options have this
+ * restriction only when the daemon takes over a running mount. A daemon that makes a new mount
+ * reads its credentials before it mounts, and writes its pid file once it is serving. */
 static const struct {
     const char *name;
     size_t offset;
@@ -67,7 +67,8 @@ static bool is_inside(const char *mountpoint, const char *path, enum start_kind 
 /* Checks that the mount does not hide the embedded server's data. That can happen even if embedded=
  * names no path below the mount point: the default directory may be there, or the mount point may
  * be the data directory itself. Earlier releases accepted this, and the server then works until its
- * next snapshot. A directory that already contains data therefore causes only a warning. */
+ * next snapshot. A directory that already contains data therefore causes only a warning, unless
+ * zkfs is already mounted at the mount point. */
 static char *check_embedded_data(const struct mountd_options *o, const char *mountpoint,
                                  enum start_kind start)
 {

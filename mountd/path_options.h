@@ -22,7 +22,8 @@ enum start_kind {
 };
 
 /* Makes the paths in the options absolute, because the daemon changes its working directory and
- * later reads some of the files again. It prints a warning for a path that begins with ~. */
+ * later reads some of the files again. It prints a warning for a path that begins with ~. The value
+ * of kerberos_ccache= is left unchanged. */
 void path_options_make_absolute(struct mountd_options *o);
 
 /* Checks that the options name no path below the mount point that would fail to work there.

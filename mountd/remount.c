@@ -187,7 +187,8 @@ struct comparison {
 
 /* Compares the value that the remount requests for one option with the running daemon's value.
  * Returns an error message if the values differ, or if the daemon's value is unknown and the
- * request is not for the default. Otherwise returns NULL. */
+ * request is not for the default. Otherwise returns NULL. It also returns NULL for an option that
+ * is skipped, and for hosts if the daemon's value is unknown. */
 static char *compare_option(const struct comparison *c, const char *name, const char *wanted)
 {
     bool is_hosts = strcmp(name, "hosts") == 0;

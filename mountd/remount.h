@@ -5,7 +5,8 @@
 /*
  * Implements `mount -o remount,ro` and similar commands. mount(8) runs zkfs with the options from
  * fstab or from the mount table, plus the option `remount`. A remount can change only ro, rw, exec
- * and noexec. If any other change is requested, it fails and changes nothing.
+ * and noexec. If any other change is requested, it fails and changes nothing. Options that matter
+ * only at startup, such as mount_timeout=, are ignored.
  */
 #include <stdbool.h>
 

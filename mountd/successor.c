@@ -266,7 +266,8 @@ static char *check_files(const struct successor *s)
 
 /* Checks that the new daemon can connect to the ensemble with its options. The check also fails
  * during an outage, because the new daemon could then neither resume the session nor read the
- * cached values again. */
+ * cached values again. For an embedded server, the function only checks that the program zkserver
+ * can be found. */
 static char *check_ensemble(const struct successor *s, int state_fd)
 {
     const struct mountd_options *o = s->options;

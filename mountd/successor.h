@@ -35,13 +35,14 @@ char *successor_name_ensemble(const struct mountd_options *o);
 /* Takes over the existing mount if it can be continued, and returns 0 with its descriptors in *out
  * once the old daemon has exited. If a new mount has to be made instead, it returns 0 with no
  * descriptors in *out. If the takeover is interrupted or refused, it logs the reason and returns
- * -EINTR or -EBUSY, and nothing has changed. */
+ * -EINTR or -EBUSY. Nothing has changed then, unless the failure came after the old daemon was told
+ * to exit. */
 int successor_inherit(const struct successor *s, struct holder_fds *out);
 
-/* Begins a named stage of the takeover, and sets a deadline of takeover_timeout plus extra_ms. This
- * process must begin the next stage, or start to serve the mount, before the deadline. Otherwise
- * its guard process (guard.h) kills it, because a hung process would prevent other daemons from
- * taking over the mount. */
+/* Begins a named stage of the takeover, and sets a deadline of takeover_timeout (at least 3
+ * seconds) plus extra_ms. This process must begin the next stage, or start to serve the mount,
+ * before the deadline. Otherwise its guard process (guard.h) kills it, because a hung process would
+ * prevent other daemons from taking over the mount. */
 void successor_begin_step(const struct successor *s, const char *name, int extra_ms);
 
 /* Returns the time in milliseconds to allow for reading the whole saved state in state_fd. Pass the
@@ -52,8 +53,8 @@ int successor_state_ms(int state_fd);
 char *successor_describe_connect_error(const struct fusefs_options *o, int err, int timeout_ms,
                                        const char *trouble);
 
-/* Tells the old daemon's guard process, which has kept the mount open, to exit. Waits until that
- * process has closed its descriptors, and then closes the descriptors in fds. */
+/* Tells the old daemon's guard process, which has kept the mount open, to exit. Waits a few seconds
+ * at most for that process to close its descriptors, and then closes the descriptors in fds. */
 void successor_release(struct holder_fds *fds);
 
 #endif

@@ -10,8 +10,8 @@
  * znode below PIN_ROOT that has the ACL and is named after it.
  *
  * A pin is created in the caller's session, just before the write that needs it, so the server
- * applies it first and the caller does not wait. Each pin is sent once per session. The write goes
- * ahead even if its pin cannot be created.
+ * applies it first and the caller does not wait. Each pin is normally sent once per session. The
+ * write goes ahead even if its pin cannot be created.
  *
  * A thread may call the functions that take a libzookeeper handle only while it may use that
  * handle. The completion callbacks may run on another thread.
@@ -35,8 +35,9 @@ struct acl_pins {
     /* Borrowed. It supplies the identities that the ACL scheme "auth" stands for. */
     const struct security *security;
     void (*warn)(const char *text); /* called on the thread that runs the completion callbacks */
-    /* If true, the first use of an ACL also creates pin znodes, which keep an ACL in use on the
-     * server, for the same owner with each common file mode. */
+    /* If true, the module prepares for the common file modes. When the use of an ACL creates a new
+     * pin znode, which keeps that ACL in use on the server, the same owner also gets a pin znode
+     * for each common mode. */
     bool pins_common_modes;
     atomic_bool is_metadata_refused; /* the servers rejected the ACL of the last acl_pins_probe */
 
@@ -63,7 +64,7 @@ void acl_pins_fini(struct acl_pins *p);
  * new session, because the ensemble may have been restored from a backup. */
 void acl_pins_reset(struct acl_pins *p);
 
-/* Creates the pin znode that keeps the ACL in use, if the ACL contains metadata. Call it just
+/* Creates the pin znode that keeps the ACL in use, if the ACL contains valid metadata. Call it just
  * before a create or setACL request with this ACL. */
 void acl_pins_before_use(struct acl_pins *p, zhandle_t *zh, const struct ACL_vector *acl);
 /* Calls acl_pins_before_use for each create operation of a multi request. */
@@ -71,7 +72,8 @@ void acl_pins_before_multi(struct acl_pins *p, zhandle_t *zh, const zoo_op_t *op
 
 /* Remembers an ACL that was read from a znode, so that acl_pins_before_removal can create a pin
  * znode, which keeps the ACL in use on the server. The pin znode may still be missing if an earlier
- * release or another tool set the ACL. */
+ * release or another tool set the ACL. An ACL is ignored if it has no valid metadata, or if the
+ * server has masked one of its grants. Only the most recently read ACLs are kept. */
 void acl_pins_note_read(struct acl_pins *p, const struct ACL_vector *acl);
 /* Creates a pin znode, which keeps an ACL in use on the server, for each ACL that
  * acl_pins_note_read has remembered. Call it before a write that may remove the last znode with one

@@ -38,8 +38,8 @@ struct transport_plan {
     void (*on_no_who_am_i)(void *arg);
     /* Called on the reading thread when a server rejects the login. May be NULL. */
     void (*on_refused)(void *arg);
-    /* Called on the reading thread with all received data, before libzookeeper sees the data. It is
-     * also called with NULL and 0 when the connection closes. May be NULL. */
+    /* Called on the reading thread with all data that libzookeeper receives, before the library
+     * sees the data. It is also called with NULL and 0 when the connection closes. May be NULL. */
     void (*on_received)(void *arg, const void *data, size_t len);
     /* Called on the reading thread before libzookeeper sends its watches on a new connection. The
      * callback may lower the counts in *watches, and must then restore the omitted watches itself.
@@ -75,7 +75,8 @@ enum { TRANSPORT_OWN_XID = -8 };
  * possible now. */
 bool transport_insert(int fd, const void *frame, size_t len);
 /* While hides is true, the watch flag is cleared in outgoing read requests. libzookeeper then
- * records the watch, but the server does not set it. */
+ * records the watch, but the server does not set it. The flag is left unchanged if the connection's
+ * output buffer is full. */
 void transport_hide_watches(int fd, bool hides);
 /* Makes this thread's create and getData requests use the given path as it is, without the chroot,
  * until the function is called with NULL. The path is borrowed. */

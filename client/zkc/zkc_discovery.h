@@ -89,7 +89,9 @@ bool zkc_discovery_take_quorum(struct zkc_discovery *s, char out[ADDRESS_BYTES])
 void zkc_discovery_probe_life(struct zkc_discovery *s, const struct address *address,
                               const struct security *security, struct tls_context *tls);
 bool zkc_discovery_take_life(struct zkc_discovery *s);
-/* Discards the results of the quorum probes and liveness probes that have been started so far. */
+/* Discards the results of the quorum probes that have been started so far, and any reply to a
+ * liveness probe. A liveness probe that is still running counts again if zkc_discovery_probe_life
+ * is then called for the same address. */
 void zkc_discovery_discard_quorum(struct zkc_discovery *s);
 
 /* Starts zkc_probe_zxid in the background with the current credentials, unless such a probe is

@@ -15,8 +15,9 @@
  *         |                      ^    +---rejected---> ABSENT
  *         +--> SUSPECT --check---+
  *
- * If /zookeeper/config exists, ZKC_FEATURE_3_5 needs no trial. If it is missing, the feature is
- * only SUSPECT, because a standalone server that was upgraded from 3.4 lacks that znode too.
+ * If /zookeeper/config exists, ZKC_FEATURE_3_5 needs no trial, unless the mount has met a 3.4
+ * server before (has_met_3_4). If the znode is missing, the feature is only SUSPECT, because a
+ * standalone server that was upgraded from 3.4 lacks that znode too.
  *
  * The module does no I/O, and zkc_trial.h connects it to the session. It is private to client/zkc.
  * Zero-initialise the struct before use.

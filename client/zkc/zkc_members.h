@@ -32,9 +32,9 @@ void zkc_members_on_connected(struct zkc *z);
 void zkc_members_on_unwatched(struct zkc *z, const char *path);
 /* Queues a read of /zookeeper/config if one is due. The handle must be connected. */
 void zkc_members_refresh(struct zkc *z, zhandle_t *zh);
-/* Calls the on_learned callback if the member list has changed. It also does so if the number of
- * znodes that identify the ensemble (zkc_anchors.h) has changed. Do not call it from inside a
- * libzookeeper call. */
+/* Calls the on_learned callback if the member list has changed. If that list is not empty, it also
+ * does so when the number of znodes that identify the ensemble (zkc_anchors.h) has changed. Do not
+ * call it from inside a libzookeeper call. */
 void zkc_members_report(struct zkc *z);
 void zkc_members_fini(struct zkc_members *m);
 

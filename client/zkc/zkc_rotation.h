@@ -11,11 +11,11 @@
  * list, and within each group the address that failed least recently comes first. Addresses whose
  * last attempt timed out come after all others.
  *
- * A pause follows each failed round, and grows from round to round. In addition, an address is
- * skipped for up to 30 seconds if its server rejects the login or cannot be verified.
+ * A pause follows each failed round, and grows from round to round, up to one second. In addition,
+ * an address is skipped for up to 30 seconds if its server rejects the login or cannot be verified.
  *
- * The connect timeout is 500 ms in the first round and doubles with each round, so that a slow or
- * distant server can be reached too.
+ * The connect timeout is 500 ms in the first round and doubles with each round, up to 32 seconds,
+ * so that a slow or distant server can be reached too.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -64,7 +64,8 @@ void zkc_rotation_set(struct zkc_rotation *l, const struct address *addresses, s
 /* Gives the address priority for the next connection attempt. Does nothing if the address is no
  * longer in the list. */
 void zkc_rotation_prefer(struct zkc_rotation *l, const char *address);
-/* Makes the next attempt use the same address as the last attempt, without a pause. */
+/* Makes the next attempt use the same address as the last attempt, without a pause. Another address
+ * is used if that address is in its backoff, or is no longer in the list. */
 void zkc_rotation_repeat(struct zkc_rotation *l);
 /* Ends the backoff of all addresses, so that servers that refused the login are retried at once.
  * Call it when the credentials have changed. */

@@ -22,8 +22,9 @@
  *                                   ^                                  |
  *                                   +---------- a sign of life --------+
  *
- * Any byte from the server restarts this sequence. The module does no I/O, takes the time as an
- * argument, and is private to client/zkc. Zero-initialise the struct before use.
+ * Once the session is connected, any byte from the server restarts this sequence. The module does
+ * no I/O, takes the time as an argument, and is private to client/zkc. Zero-initialise the struct
+ * before use.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -64,7 +65,8 @@ struct zkc_silence {
     int unsent_bytes;
     unsigned probes; /* the number of probes started during this silence */
     /* Where a probe has found a working quorum. Unless the value is ZKC_SILENCE_NOWHERE, the mount
-     * will leave its server at due_ms. */
+     * will leave its server at due_ms. A reply to ruok before then resets ZKC_SILENCE_ELSEWHERE to
+     * ZKC_SILENCE_NOWHERE. */
     enum zkc_silence_proof proof;
     bool is_alive; /* the server's address has replied to ruok since the last probe */
 };

@@ -21,7 +21,8 @@ struct reply_header_fields;
 struct zkc;
 struct zkc_call;
 
-/* The state of the feature tests. It is changed only while zkc's lock is held. */
+/* The state of the feature tests. Apart from the field `logged`, it is changed only while zkc's
+ * lock is held. */
 struct zkc_trial {
     struct zkc_features features;
     atomic_bool is_3_4; /* the server is ZooKeeper 3.4; copied from features for zkc_get_state */

@@ -65,9 +65,9 @@ int cache_db_each(struct cache_db *db,
 int cache_db_commit(struct cache_db *db, const struct list *changes, int64_t synced_ms,
                     char **error);
 /* Applies only the changes to znodes that are already in the database, and does not advance the
- * time at which the database was last current. This works even on a full disk. A usable database
- * must exist. Returns 0, or -EIO with a message in *error, in which case the caller must call
- * cache_db_discard. */
+ * time at which the database was last current. This normally works even on a full disk. A usable
+ * database must exist. Returns 0, or -EIO with a message in *error, in which case the caller must
+ * call cache_db_discard. */
 int cache_db_withdraw(struct cache_db *db, const struct list *changes, char **error);
 /* Deletes the database file, whether or not it is usable. Returns 0, or -EIO with a message in
  * *error. In both cases db behaves afterwards as if no tree were cached. */

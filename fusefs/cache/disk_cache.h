@@ -31,7 +31,9 @@ struct disk_cache_options {
     const char *dir;   /* the cache directory; NULL disables the cache */
     const char *paths; /* the subtrees to cache, separated by colons; NULL for the whole tree */
     int max_bytes;
-    int recheck_time_ms; /* interval at which cached znodes are rechecked; 0 disables this */
+    /* The interval at which a batch of cached znodes is rechecked. If it is 0, only one znode a
+     * minute is rechecked. */
+    int recheck_time_ms;
     bool is_successor;   /* this daemon takes over a running mount from an earlier daemon */
     const char *mountpoint;
     const char *hosts;
@@ -81,11 +83,12 @@ bool disk_cache_boot(struct disk_cache *c);
 bool disk_cache_is_serving(const struct disk_cache *c, const struct zkc_state *state);
 
 /* Offers a request to the cache before it is sent to ZooKeeper. Returns true if the cache takes the
- * request over, which it does during an outage for reads that must not wait for a server. */
+ * request over, which it does for reads without ZKC_PATIENT while disk_cache_is_serving is true. */
 bool disk_cache_take(struct disk_cache *c, struct zk_request *zk_request);
 /* Lets the cache inspect the reply to one of the mount's requests, before the mount's core receives
- * the reply. Returns true if the cache takes the request over. It does so for a read that failed
- * because no server was reachable. */
+ * the reply. Returns true if the cache takes the request over. It does so for a read with
+ * ZKC_CACHED that failed because no server was reachable, provided that the cache has a tree that
+ * it may serve. */
 bool disk_cache_on_reply(struct disk_cache *c, struct zk_request *zk_request,
                          const struct zkc_result *result);
 void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);

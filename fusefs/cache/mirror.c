@@ -645,7 +645,8 @@ void mirror_defer(struct mirror *m, const char *path)
     if (n->need != NEED_NOTHING) {
         schedule(&m->dirty, n, NEED_VISIT);
     } else if (n->record_bytes > 0 || n->visit || n->is_pinned) {
-        /* Ephemeral znodes do not reach this branch, because they have a node but no record. */
+        /* An ephemeral znode has a node but no record, so it reaches this branch only while it is
+         * being read, or if its node is permanent (is_pinned). */
         schedule(&m->deferred, n, NEED_LATER_VISIT);
     }
 }

@@ -107,7 +107,8 @@ void mirror_invalidate(struct mirror *m, const char *path);
 /* Records that the znode has new data or children, but delays reading the znode until
  * mirror_end_deferral. The znode is read sooner if another change requires that. The watch that
  * fired is not renewed in the meantime, so further changes cause no work. A deletion is still
- * noticed, because each znode has both a data watch and a child watch. */
+ * noticed, because each readable znode in a cached subtree has both a data watch and a child
+ * watch. */
 void mirror_defer(struct mirror *m, const char *path);
 void mirror_end_deferral(struct mirror *m);
 bool mirror_has_deferred(const struct mirror *m);

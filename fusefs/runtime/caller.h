@@ -19,7 +19,7 @@
 #include "fusefs/core/mount.h"
 
 /* Classifies a caller by its pending signals, given the text of /proc/TID/status. Returns
- * CALLER_ASKS if the text does not contain all the signal masks. */
+ * CALLER_ASKS if the text lacks a complete line for the last signal mask, SigCgt. */
 enum caller caller_read(const char *status);
 /* Classifies a thread by its pending signals. `thread` is its id in the daemon's PID namespace. If
  * the thread cannot be inspected, returns CALLER_ASKS, because FUSE has reported that it received
@@ -30,11 +30,11 @@ enum caller caller_look(pid_t thread);
  * ms at most for it to do so. Returns false if the file cannot be read. */
 bool caller_get_syscall(pid_t thread, char *text, size_t size);
 
-/* Returns true if a thread's system call only reads the path that it is looking up, and so cannot
- * lead to an inotify watch. `syscall` is the text of /proc/TID/syscall, read while the thread waits
- * for the FUSE reply. The result is false for inotify_add_watch. It is also false for chdir, a bind
- * mount and an open with O_PATH, because these let a program add a watch later without another
- * lookup. */
+/* Returns true if a thread's system call is known to only inspect a path or open it for ordinary
+ * I/O, and so cannot lead to an inotify watch. `syscall` is the text of /proc/TID/syscall, read
+ * while the thread waits for the FUSE reply. The result is false for inotify_add_watch. It is also
+ * false for chdir, a bind mount and an open with O_PATH, because these let a program add a watch
+ * later without another lookup. */
 bool caller_read_call(const char *syscall);
 /* Applies caller_read_call to the current system call of the thread with this id. Returns false if
  * the call cannot be inspected. */

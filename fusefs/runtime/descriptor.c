@@ -17,9 +17,9 @@ enum { SEARCHED_MAX = 4096 };
 
 enum { CALL_ARGS = 6, NO_ARG = -1, NOT_OPEN = -1 };
 
-/* The system calls whose first argument is a descriptor. offset_arg is the index of the offset
- * argument, if there is one. is_asking is true for the calls that read no data, such as lseek and
- * fstat. */
+/* The system calls that this module recognises. The first argument of each is a descriptor.
+ * offset_arg is the index of the offset argument, if there is one. is_asking is true for the calls
+ * that read no data, such as lseek and fstat. */
 static const struct call {
     long number;
     int offset_arg;

@@ -59,8 +59,8 @@ struct inflight {
     struct list all; /* struct inflight_request */
     struct htable by_req;
     size_t begun; /* the number of unanswered requests that have is_begun set */
-    /* The number of FUSE replies that have been produced but not yet sent to the kernel. The
-     * journal is not compacted while this is above 0. Any thread may access this field. */
+    /* The number of FUSE replies that have been produced but not yet sent to the kernel. No
+     * compaction of the journal begins while this is above 0. Any thread may access this field. */
     atomic_uint unsent;
     /* For each request buffer in the journal, the unique id of the last FORGET request that was
      * processed from it. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Connects libfuse to the mount's state machine. Each FUSE request becomes one call of mount_step.
- * This file also executes the resulting actions that reply to requests or notify the kernel of
- * changes. */
+/* Connects libfuse to the mount's state machine. Each supported file system operation is passed to
+ * mount_step as one event. This file also executes the resulting actions that reply to requests or
+ * notify the kernel of changes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>

@@ -5,9 +5,9 @@
 /* Finds out how much the daemon can see of other processes in /proc. */
 #include <stdbool.h>
 
-/* Checks whether the daemon can inspect, in /proc, every process that uses the mount. Returns NULL
- * if it can. Otherwise returns a log message, which gives the reason and names the features that
- * are affected. */
+/* Checks whether the daemon's PID namespace or capabilities keep it from inspecting, in /proc, the
+ * processes that use the mount. Returns NULL if they do not. Otherwise returns a log message, which
+ * gives the reason and names the features that are affected. */
 const char *proc_access_limit(bool allows_other_users);
 
 /* Returns true if the Yama security module keeps the daemon from reading /proc/TID/syscall. A

@@ -8,10 +8,11 @@
  * mount's only lock. It executes the resulting actions after releasing the lock. It makes no file
  * system decisions. This header is private to this directory and fusefs.c.
  *
- * Four kinds of thread produce events. The FUSE workers deliver FUSE requests, and never block on
- * ZooKeeper (kernel.c). zkc's I/O thread delivers replies, watch events and session changes, and
+ * Four kinds of thread produce most events. The FUSE workers deliver FUSE requests, and never block
+ * on ZooKeeper (kernel.c). zkc's I/O thread delivers replies, watch events and session changes, and
  * its timer thread delivers timers, request timeouts and signals (ensemble.c). Two notifier threads
- * send kernel notifications, and have a helper process raise inotify events (notifier.c).
+ * send kernel notifications, and have a helper process raise inotify events (notifier.c). During an
+ * outage, the disk cache's thread delivers replies too.
  */
 #include <limits.h>
 #include <pthread.h>
@@ -136,10 +137,10 @@ void connect_ask_acl(struct zkc *zkc, zkc_done_fn done, void *arg);
  * for fusefs_connect. Defined in connect.c. */
 int connect_await_root(struct zkc *zkc, int stop_fd, int timeout_ms);
 
-/* Keeps the previous daemon's ZooKeeper session alive on a temporary connection that sends only
- * pings. This is needed because the mount cannot handle events while its state is being restored.
- * Returns NULL if the state is small, or if there is no session to resume. Defined in
- * side_session.c. */
+/* Keeps the previous daemon's ZooKeeper session alive on a temporary connection that does no other
+ * work for the mount. This is needed because the mount cannot handle events while its state is
+ * being restored. Returns NULL if the state is small, or if there is no session to resume. Defined
+ * in side_session.c. */
 struct side_session *side_session_keep_alive(struct fusefs *fs);
 /* Closes the temporary connection and frees s, but leaves the ZooKeeper session open. s may be
  * NULL. Defined in side_session.c. */

@@ -84,9 +84,9 @@ struct question {
 struct trial {
     struct zkc *zkc;
     struct list questions;
-    /* True if the new daemon's login is known to differ from the running daemon's login. Otherwise,
-     * a request that the servers refuse may be forbidden to the running daemon as well, without
-     * that daemon having noticed. */
+    /* True if the running daemon has saved a hash of its login. ask_access then runs only if the
+     * new daemon's login differs. Without that hash, a request that the servers refuse may be
+     * forbidden to the running daemon as well, without that daemon having noticed. */
     bool has_other_login;
 };
 
@@ -107,7 +107,8 @@ static struct question *add_question(struct trial *t, int refusal, char *take_me
 
 /* Sends a request that tests whether the login has the given access to the path, without changing
  * anything. This works because a server checks permissions before versions, and rolls back a multi
- * whose last operation fails. */
+ * whose last operation fails. Unless has_other_login is set, only the permission to delete is
+ * tested. */
 static void ask_access(void *arg, enum mount_access access, const char *path)
 {
     enum { WRONG_VERSION = -2 };

@@ -209,8 +209,8 @@ void takeover_save_step(struct fusefs *fs, const struct mount_event *ev,
             journal_note_freed(j, actions->all[i].number);
         }
     }
-    /* Old records may be discarded only if all FUSE replies have been sent. The next daemon needs
-     * the records of any unsent replies. */
+    /* A new copy of the state replaces the old records, so it may begin only if all FUSE replies
+     * have been sent. The next daemon needs the records of any unsent replies. */
     bool may_drop = atomic_load(&t->inflight.unsent) == 0;
     bool is_whole = may_drop && journal_wants_whole(j, ev->now.ms);
     bool begins_copy = may_drop && journal_wants_copy(j, mount_inode_count(fs->core));

@@ -15,8 +15,8 @@ struct journal_header;
 void takeover_check_describe(struct journal_header *header, const struct fusefs_options *options,
                              const char *ensemble);
 
-/* Returns a hash of all the options that determine the mount's identity on the servers. The result
- * is never 0. */
+/* Returns a hash of the mount's login: its credentials, whether it uses Kerberos, its principal,
+ * and the paths of its keytab and certificate. The result is never 0. */
 int64_t takeover_check_hash_login(const struct fusefs_options *options);
 /* Returns the login hash that a daemon saved in this journal log, or 0 if it saved none. */
 int64_t takeover_check_find_login(const struct buf *log);

@@ -9,7 +9,8 @@
  * workers are parked, which means that they sleep until they are needed.
  *
  * A parked worker becomes active when requests queue up, or when the last active worker blocks. An
- * active worker is parked when it is idle and another worker is already waiting for a request.
+ * active worker is parked when it is idle and another worker is already waiting for a request,
+ * unless requests have queued up recently.
  */
 #include <pthread.h>
 #include <semaphore.h>
