@@ -96,9 +96,9 @@ static void put_creation(const struct dir_update *u, const struct dir_entry *e, 
     }
 }
 
-/* The update checks the top directory first, so that a concurrent transaction of another publisher
- * causes ESTALE and no other error. The deletions come next, children first, because a name may be
- * created again with another type. */
+/* If both versions have the top directory, the update checks that directory first. A concurrent
+ * transaction that has changed the directory's mzxid then causes ESTALE and no other error. The
+ * deletions come next, children first, because a name may be created again with another type. */
 void dir_update_format(const struct dir_update *u, struct buf *out)
 {
     zk_assert(u->name || (u->from->count > 0 && u->to->count > 0));

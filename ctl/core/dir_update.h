@@ -24,8 +24,9 @@ struct dir_update {
      * has the mzxid that is recorded here. */
     const struct dir_value *from;
     /* The new version, which may be a missing directory. An entry that is not in `from` is created
-     * with the mode, owner and ACL that it has here. Only root can choose an owner. For other
-     * users, the mode is restricted if the entry does not get the right group. */
+     * with the mode, owner and ACL that it has here, except that a directory always gets all
+     * permissions for its owner. Only root can choose an owner. For other users, the mode is
+     * restricted if the entry does not get the right group. */
     const struct dir_value *to;
     /* The directory's name, if the update is sent to the parent directory. It is NULL if the update
      * is sent to the directory itself, and then both versions must exist. */

@@ -7,8 +7,8 @@
  * I/O.
  *
  * The publisher's state machine compares and copies values of the type file_value, so a directory
- * is encoded as a file_value. Two encodings are equal if the directories have the same names and
- * the same bytes. The encoding exists only in memory.
+ * is encoded as a file_value. Two encodings are equal if the directories have the same names, types
+ * and bytes. The encoding exists only in memory.
  */
 #include <stdbool.h>
 #include <stddef.h>

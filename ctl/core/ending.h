@@ -8,8 +8,8 @@
  * never.
  *
  * The deadlines for both signals are kept in a struct lease. If the command runs under a lock, each
- * confirmation of the ZooKeeper session postpones them. Any other command starts without these
- * deadlines.
+ * confirmation of the ZooKeeper session postpones them, until the first signal has been sent. Any
+ * other command starts without these deadlines.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -21,7 +21,8 @@ bool file_value_has_bytes(const struct file_value *v, const struct buf *bytes);
 /* Returns true if both files exist and have the same bytes. */
 bool file_value_equals(const struct file_value *a, const struct file_value *b);
 /* Returns true if v is the value `written`, padded with newlines to the length of the longer value
- * `replaced`. A writer leaves such a value if it is killed before it truncates the file. */
+ * `replaced`. A writer leaves such a value if it is killed before it truncates the file. Returns
+ * false if v equals `replaced`. */
 bool file_value_is_padded(const struct file_value *v, const struct file_value *written,
                           const struct file_value *replaced);
 

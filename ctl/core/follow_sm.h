@@ -7,8 +7,8 @@
  * ZooKeeper. This module does no I/O.
  *
  * Each state names one operation. The caller performs the operation, and passes the result to
- * follow_step as an event. After every wake-up, the follower reads the source again and finishes by
- * reporting its status, so it never has to interpret an inotify event:
+ * follow_step as an event. The follower never has to interpret an inotify event, because it reads
+ * the source again after a wake-up. Unless an error or a stop intervenes, it takes these steps:
  *
  *   record, join, read -> prepare -> [take turn, read, check turns] -> install -> [end turn]
  *                   |        |                            |                           |
@@ -25,9 +25,9 @@
 
 #include "ctl/core/report.h"
 
-/* The operations of a follower. The comment on each state lists its possible results, which are
- * FOLLOW_ON_ events. An operation that waits for a lock or uses the mount can also result in
- * ERROR. */
+/* The operations of a follower. The comment on each state lists its usual results, which are
+ * FOLLOW_ON_ events. Many operations can also result in ERROR or STOP; the table in follow_sm.c
+ * shows which. */
 enum follow_state {
     FOLLOW_RECOVER = 1, /* Rolls back an install that a crash has interrupted. The result is OK. */
     /* Writes the outcome of the host's last install (follow.turn) to the group's turn file, which
@@ -44,8 +44,8 @@ enum follow_state {
     /* Waits for this host's turn to install, which it gets by locking one of the group's turn
      * files. The result is OK, or ALONE if there is no group. */
     FOLLOW_TAKE_TURN,
-    /* Makes sure that the source came from a server, and not from the mount's disk cache. The
-     * result is OK. */
+    /* Checks that a server is reachable if an installed file is about to be replaced, because the
+     * source could otherwise have come from the mount's disk cache. The result is OK. */
     FOLLOW_CONFIRM,
     /* Reads the source again, once the host holds the group's lock that lets it install. The
      * results are the same as for FOLLOW_READ. */
@@ -140,7 +140,8 @@ enum follow_verdict {
     FOLLOW_VERDICT_NONE, /* The source's version is not installed, but it may be installed later. */
     /* The source's version was installed, and the follower checks the file for local changes. */
     FOLLOW_VERDICT_INSTALLED,
-    /* The follower has rejected the source's version, so --once must keep the installed file. */
+    /* The follower has rejected the source's version, so a --once run with --group that precedes
+     * the service's start keeps the installed file. */
     FOLLOW_VERDICT_REJECTED,
 };
 
@@ -160,8 +161,8 @@ bool follow_accepts(const struct follow *f, enum follow_event event);
 enum follow_verdict follow_verdict(const struct follow *f);
 
 /* Returns true if the host has begun its turn to install, and has not yet written the outcome to
- * the turn file. The host then keeps that file locked during FOLLOW_REPORT_ERROR, and FOLLOW_RECORD
- * retries the write. */
+ * the turn file. FOLLOW_REPORT_ERROR then does not unlock that file, and FOLLOW_RECORD retries the
+ * write. */
 bool follow_owes_outcome(const struct follow *f);
 
 /* Advances the state machine by one event, which the current state must accept (follow_accepts).

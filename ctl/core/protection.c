@@ -42,7 +42,8 @@ static bool is_masked(const struct grant *g)
 }
 
 /* Returns the number that follows the key in the ACL entry that stores the mode and owner. A
- * missing field counts as 0, which gives access only to root. */
+ * missing field counts as 0, which means no permissions for the mode, and root for the owner or the
+ * group. */
 static unsigned long parse_field(const struct grant *g, const char *key, int base)
 {
     const char *field = memmem(g->id, g->len, key, strlen(key));

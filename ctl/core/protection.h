@@ -26,16 +26,17 @@ bool protection_is_masked(const struct protection *p);
 bool protection_is_open(const struct protection *p);
 /* Returns the text of an ACL without the entry that stores a mode. The caller frees the result. */
 char *protection_copy_grants(const char *acl);
-/* Returns true if every client that may read under the ACL of p may also read under the ACL of
- * `limit`. */
+/* Returns true if the ACL of `limit` is known to admit every client that may read under the ACL of
+ * p. That is the case if `limit` lets anyone read, or names each of those readers by the same
+ * unmasked id. */
 bool protection_acl_is_within(const struct protection *p, const struct protection *limit);
-/* Returns true if every user who may read under the mode and owner of p may also read under the
- * mode and owner of `limit`. `caller` is a user who is already known to have access under
- * `limit`. */
+/* Returns true if it can tell that every user who may read under the mode and owner of p may also
+ * read under the mode and owner of `limit`. `caller` is a user who is already known to have access
+ * under `limit`. */
 bool protection_mode_is_within(const struct protection *p, const struct protection *limit,
                                uid_t caller);
 /* Returns true if `mode` lets the group or other users read a file that they could not read under
- * the mode `limit`. */
+ * the mode `limit`. The result is always false if `limit` lets other users read. */
 bool protection_is_more_readable(mode_t mode, mode_t limit);
 
 #endif

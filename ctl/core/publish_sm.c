@@ -156,8 +156,8 @@ static enum publish_state record_store(struct publish *p, enum publish_effect ef
     return PUBLISH_COMMIT;
 }
 
-/* Records that the file already has the new value. If this publisher has attempted a write, even
- * one that got no reply, the value counts as stored by this publisher. */
+/* Records that the file already has the new value. If an earlier write of this publisher has
+ * succeeded or got no reply, the value counts as stored by this publisher. */
 static enum publish_state record_equal(struct publish *p)
 {
     return record_store(p, p->effect == PUBLISH_NOT_STORED ? PUBLISH_UNCHANGED : PUBLISH_STORED);
@@ -178,9 +178,9 @@ static enum publish_state record_restore(struct publish *p)
     return PUBLISH_COMMIT;
 }
 
-/* Decides how to restore the previous value after the hosts have rejected the new value. The
- * history already has a copy of the previous value, so the restore needs no additional space
- * there. */
+/* Decides how to restore the previous value after the hosts have rejected the new value. A history
+ * already has a copy of the previous value, so no new copy has to be saved before the file is
+ * restored. */
 static enum publish_state restore(struct publish *p)
 {
     const struct file_value *current = &p->round.current;
@@ -379,9 +379,9 @@ static enum publish_state on_conflict(struct publish *p)
     return p->state == PUBLISH_WAIT ? end_rollout(p, PUBLISH_REPLACED) : PUBLISH_PAUSE;
 }
 
-/* Handles an operation that failed because the mount is unavailable. A publisher that has not
- * touched the file gives up. Otherwise it waits for the mount, because it may have to restore the
- * previous value. */
+/* Handles an operation that failed because the mount is unavailable. The publisher gives up if the
+ * file cannot have received the new value from it, and it has not found that value there either.
+ * Otherwise it waits for the mount, because it may have to restore the previous value. */
 static enum publish_state on_outage(struct publish *p)
 {
     if (p->state == PUBLISH_CREATE || p->state == PUBLISH_STORE) {

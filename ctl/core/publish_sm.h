@@ -19,9 +19,10 @@
  *                                               +-> WAIT_RESTORED -> DONE
  *
  * The member `goal` says what the current round is for. A round bases its decisions on what LOAD
- * has read, so after a conflict or an outage it goes through PAUSE and starts again. The same rules
- * resume the work of a publisher that was killed; docs/dev/history.md lists them. Without a
- * history, the log is empty at each LOAD, and the caller saves nothing.
+ * has read, so after a conflict it goes through PAUSE and starts again. It does the same after an
+ * outage, unless `effect` is still PUBLISH_NOT_STORED, in which case the command fails at once. The
+ * same rules resume the work of a publisher that was killed; docs/dev/history.md lists them.
+ * Without a history, the log is empty at each LOAD, and the caller saves nothing.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -98,7 +99,8 @@ struct publish_copy {
 };
 
 /* The data for one attempt to change the file or its history. The struct is empty when PUBLISH_LOAD
- * begins, and the caller then fills in every member except new_copies and new_count. */
+ * begins, and the caller then fills in every member except new_copies and new_count. Without a
+ * history, `log` and `recent` stay empty too. */
 struct publish_round {
     char time[PUBLISH_TIME_BYTES];
     struct file_value current;

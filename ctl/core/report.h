@@ -39,9 +39,15 @@ enum report_state {
     REPORT_PENDING,
     REPORT_RUNNING, /* a host is reloading, a consumer is handling an item, or a barrier is open */
     REPORT_APPLIED,
-    REPORT_REFUSED, /* the host has not installed the version */
-    REPORT_FAILED,  /* the host installed the version, but the reload or the verification failed */
-    REPORT_HELD,    /* the host skips the version, because the version failed on another host */
+    /* The host has not installed the version. In a turn file (the group's record of an install),
+     * this state also marks a failed install that must not block other hosts. */
+    REPORT_REFUSED,
+    /* The host's reload or verification failed or was left unfinished, or the installed file was
+     * changed locally. For a queue item, the consumer failed. */
+    REPORT_FAILED,
+    /* The host skips the version, because the version failed on another host or one of the group's
+     * turn files has an unknown format. */
+    REPORT_HELD,
 };
 
 struct report {
@@ -67,7 +73,7 @@ void report_parse(struct report *r, const void *bytes, size_t len);
 /*
  * Returns true if a turn file, which records the last install of a host in the group, forbids
  * installing this version. The function then sets outcome to REPORT_HELD with the reason, or to
- * REPORT_FAILED if the record is from outcome->host itself.
+ * REPORT_FAILED if the record shows a failure of outcome->host itself.
  *
  * is_vacant means that no host has the turn file locked. A host keeps the lock until it has
  * replaced REPORT_RUNNING with its result, so that state in an unlocked file counts as a failure.
@@ -85,9 +91,9 @@ bool report_still_holds(const struct report *turn, const struct report *held);
 bool report_is_outdated(const struct report *turn, const char *version);
 
 /* Returns true if a host reports REPORT_RUNNING only because its --settle time is not over. That is
- * the case if none of the turn files, in which the group records installs, shows that the host is
- * still reloading or has failed. The next host may already have overwritten this host's record. The
- * caller must read the turn files after the host's own report. */
+ * the case if none of the turn files, in which the group records installs, has an unknown format or
+ * shows that the host is still reloading or has failed. The next host may already have overwritten
+ * this host's record. The caller must read the turn files after the host's own report. */
 bool report_is_settling(const struct report *host, const struct report *turns, size_t count);
 
 /* Returns true if the group has hosts besides the failed host, and all of them have applied the
@@ -96,7 +102,7 @@ bool report_runs_on_all_others(const struct report *hosts, size_t count,
                                const struct report *failure);
 
 /* Returns the host's state for the given version, or REPORT_PENDING if the host's report is about a
- * different version. */
+ * different version. A report in the state REPORT_UNKNOWN gives that state for every version. */
 enum report_state report_state_for(const struct report *host, const char *version);
 
 /* Returns true if the host has not reported on this version, and is known to follow a path other

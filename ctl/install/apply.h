@@ -30,7 +30,9 @@ struct apply {
     char *temporary;
     /* True if a reload command of this install could not be killed and is still running. */
     bool is_overlapped;
-    bool is_first_version; /* True if the source has not changed since the follower started. */
+    /* True if this version is the first that the follower has read since it started, or since the
+     * source was last unreadable. */
+    bool is_first_version;
     /* True if the group's records show that an earlier follower on this host did not finish
      * installing this version. */
     bool may_be_unverified;
@@ -50,12 +52,13 @@ void apply_fini(struct apply *a);
 
 /* Implements FOLLOW_RECOVER, which rolls back an interrupted install. Like apply_prepare, this
  * function waits while another follower is changing the installed file. Both functions return
- * FOLLOW_ON_ERROR if a stop signal arrives, and with --once they return it instead of waiting. */
+ * FOLLOW_ON_ERROR if a stop signal ends that wait. With --once, they return it after only a brief
+ * wait. */
 enum follow_event apply_recover(struct apply *a);
 /* Implements FOLLOW_PREPARE, which renders and checks a new version. The function may restrict the
  * permissions in `source`, and the caller must keep `source` unchanged until apply_install has
- * returned. If m reports a change during the wait for a starting service, the result is
- * FOLLOW_ON_ERROR. */
+ * returned. Without --once, the result is FOLLOW_ON_ERROR if m reports a change during the wait for
+ * a starting service. */
 enum follow_event apply_prepare(struct apply *a, struct content *source, struct monitor *m,
                                 struct buf *cause);
 /* Implements FOLLOW_INSTALL. A stop signal does not interrupt the install, because an unfinished
@@ -65,14 +68,15 @@ enum follow_event apply_install(struct apply *a, struct buf *cause);
  * m reports interrupts the script. Returns true if the service is now up and the installed file has
  * not been changed locally. */
 bool apply_probe_service(struct apply *a, struct monitor *m);
-/* Waits until the --settle time has passed since the reload, unless --verify is given. The reload
- * command may return before the service rewrites the installed file. */
+/* Waits until the --settle time has passed since the reload, if there is a reload command and --to
+ * is given without --verify. The reload command may return before the service rewrites the
+ * installed file. */
 void apply_settle(struct apply *a);
 /* Implements FOLLOW_INSPECT, which checks the installed files for local changes and adds watches
  * for them to m. A file that was added to an installed directory does not count as a change. */
 enum follow_event apply_inspect(struct apply *a, struct monitor *m, struct buf *cause);
 /* Sets a flag that shows `zkfsctl follow --once` which version this follower has rejected. If
- * source is NULL, the flag is cleared. */
+ * source is NULL, the flag is cleared. No flag is set without --to, or by a --once run itself. */
 void apply_note_rejection(struct apply *a, const struct content *source);
 /* Discards a version that was prepared but not installed, and removes the working files that are no
  * longer needed. */

@@ -59,7 +59,8 @@ static int copy_attributes(int fd, const char *like)
  * allow.
  *
  * A group that the user has chosen keeps its permissions. A group inherited from a set-gid
- * directory keeps them only if the source is group-readable and the old file is not world-readable.
+ * directory is exempt from the restriction only if the source is group-readable and the old file is
+ * not world-readable.
  */
 static mode_t kept_mode(const struct content_entry *e, const struct stat *like, gid_t inherited)
 {
@@ -75,8 +76,8 @@ static mode_t kept_mode(const struct content_entry *e, const struct stat *like, 
 
 /* Returns the mode for an entry that does not replace an existing file. If that mode gives the
  * group permissions that other users lack, the function also changes the file's group to the
- * source's group. However, a file whose source is world-readable keeps a group inherited from a
- * set-gid directory. */
+ * source's group. However, the file keeps a group inherited from a set-gid directory if the source
+ * allows those permissions to other users too. */
 static mode_t first_mode(int fd, const struct content_entry *e, gid_t inherited)
 {
     mode_t mask = umask(0);

@@ -13,11 +13,11 @@
 /*
  * Writes c to `path`, which must not exist, and syncs the files. The mode and owner in `access`
  * take precedence. Otherwise each file takes its mode, owner and ACL from its counterpart below the
- * path `like`. A file without a counterpart gets the mode of its source.
+ * path `like`. A file without a counterpart gets the entry's `allowed` bits, limited by the umask.
  *
  * In a directory tree, a file's permissions for other users and for the default group are also
- * limited to the entry's `allowed` bits. Returns -CTL_EOWNER if the process may not set the owner
- * or the group.
+ * limited to the entry's `allowed` bits, unless `access` gives a mode. Returns -CTL_EOWNER if the
+ * process may not set the owner or the group that `access` or the counterpart requires.
  */
 int copy_write(const struct content *c, const char *path, const char *like,
                const struct copy_access *access);

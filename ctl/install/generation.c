@@ -79,8 +79,8 @@ static int check_directory(const struct content *c, size_t index)
         return 0; /* a transaction that removes a subdirectory also changes the parent's mzxid */
     }
     if (state == GENERATION_UNKNOWN) {
-        /* If the mount had no server at either attempt to read the mzxid, the files came from its
-         * cache. */
+        /* If both attempts to read the mzxid have failed and the mount has no server, the files
+         * came from its cache. */
         if (err && (err == -EHOSTDOWN || files_check_session(dir->origin) == -EHOSTDOWN)) {
             return 0;
         }

@@ -4,8 +4,9 @@
 
 /*
  * Detects whether a transaction has changed a directory while its files were being read one by one.
- * A transaction changes the mzxid of each directory above the changed entries, by setting the
- * directory's data to null again (docs/reference/update.md). The reader therefore compares each
+ * A transaction normally changes the mzxid of the directory to which it was sent, and of each
+ * directory between that one and a changed entry. It does so by setting the directory's data to
+ * null again; docs/reference/update.md lists the exceptions. The reader therefore compares each
  * directory's mzxid before and after it reads the entries.
  */
 #include "ctl/install/content.h"
@@ -17,8 +18,9 @@ struct generation generation_read(const char *dir);
  * transaction may be the cause, the directory is marked as GENERATION_TORN. */
 void generation_note_missing(struct content_entry *dir, const char *path);
 /* Reads the mzxid of each directory again, after all entries have been read. Returns -CTL_ECHANGING
- * if the content may mix two versions, another error if an mzxid cannot be read, and otherwise
- * 0. */
+ * if the content may mix two versions, another error if an mzxid cannot be read, and otherwise 0. A
+ * subdirectory that has been removed is not an error, and neither is a directory that was read from
+ * the cache of a mount without a server. */
 int generation_check(const struct content *c);
 
 #endif

@@ -13,9 +13,10 @@ enum dir_store_scope {
 };
 
 /* Reads a directory tree into out, replacing what out held. On a mount, only the entries that are
- * stored in ZooKeeper are read. A missing directory is not an error. Returns -ESTALE if another
- * writer has changed the directory during the read. After a failure, *culprit is the path that
- * caused it. The caller frees *culprit in every case. */
+ * stored in ZooKeeper are read. A missing directory is not an error. Returns -ESTALE if an entry
+ * has vanished during the read or, with DIR_STORE_VALUE, if a directory's mzxid shows a concurrent
+ * transaction. After a failure, *culprit is the path that caused it. The caller frees *culprit in
+ * every case. */
 int dir_store_read(const char *path, enum dir_store_scope scope, struct dir_value *out,
                    char **culprit);
 /* Reads the ACL, mode and owner of the given entries of the directory at `path`, and skips the
@@ -27,8 +28,8 @@ int dir_store_read_acls(const char *path, struct dir_entry **entries, size_t cou
  * mount's daemon does not support transactions. */
 int dir_store_read_limit(const char *path, size_t *bytes_max);
 /* Changes the directory from the version `from` to the version `to` in one transaction. Either
- * version may be a missing directory. Returns -ESTALE if the stored directory does not match
- * `from`. */
+ * version may be a missing directory. Returns -ESTALE if an entry of `from` is missing or no longer
+ * has its recorded mzxid, or if an entry that is to be created already exists. */
 int dir_store_update(const char *path, const struct dir_value *from, const struct dir_value *to);
 /* Removes a directory with all its entries. */
 int dir_store_remove(const char *path);

@@ -6,7 +6,7 @@
  * Implements the operations of `zkfsctl publish` for a directory. The state machine sees only names
  * and bytes (core/dir_value.h), so this module remembers the versions that were read, and chooses
  * the mode, owner and ACL of each entry that is created. It takes them from the first of these
- * places that has an entry with the same path:
+ * places that has an entry with the same path and type:
  *
  *   1. the published directory, when a copy is written to the history;
  *   2. the entries that this publisher has removed, when it restores the previous version;
@@ -36,7 +36,7 @@ struct directory {
 void directory_fini(struct directory *d);
 
 /* Reads a local directory, or the latest version of a directory on a mount, into `entries`, and
- * encodes it into `out`. */
+ * encodes it into `out`. A mount without a server may give an older version from its cache. */
 int directory_read_input(const char *path, struct dir_value *entries, struct file_value *out);
 /* Checks that the mount supports transactions, and that the source fits in one transaction. If
  * --mode is given, also checks that the mount stores modes. */

@@ -9,6 +9,7 @@
 /* Reads the ACL, mode and owner of a file. The caller frees out->acl, even after a failure. */
 int file_access_read(const char *path, struct protection *out);
 /* Gives an empty file of mode 0600 the owner, mode and ACL of `model`. If the caller may not set
+ * the owner, the file keeps its owner, who may still read and write it. If the caller may not set
  * the group, the mode is left unchanged. */
 int file_access_set_like(int fd, const struct protection *model);
 /* Works like file_access_set_like, for a deleted file that is being created again. If the old ACL

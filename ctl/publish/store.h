@@ -2,8 +2,8 @@
 #ifndef CTL_PUBLISH_STORE_H
 #define CTL_PUBLISH_STORE_H
 
-/* Reads, creates and conditionally replaces whole files on a zkfs mount. No function follows a
- * symbolic link in the last component of a path. */
+/* Reads, creates and conditionally replaces whole files on a zkfs mount. No function reads or
+ * writes through a symbolic link in the last component of a path. */
 #include <stdbool.h>
 
 #include "ctl/core/file_value.h"
@@ -21,9 +21,10 @@ struct store_access {
  * out->exists to false. */
 int store_read(const char *path, struct file_value *out);
 /* Creates any missing parent directories, and then creates the file with its bytes and its
- * permissions in one step. Returns -ESTALE if the name exists, and -CTL_ENOMODES if a mode is given
- * but the mount does not store modes. SIGKILL can leave a temporary file .NAME.XXXXXX beside the
- * new file. */
+ * permissions in one step, by a rename. If the mount refuses that rename with EXDEV, the file is
+ * created empty and then written. Returns -ESTALE if the name exists, and -CTL_ENOMODES if a mode
+ * is given but the mount does not store modes. SIGKILL can leave a temporary file .NAME.XXXXXX
+ * beside the new file. */
 int store_create(const char *path, const struct buf *bytes, const struct store_access *access);
 /* Returns whether the mount of an existing file is known to ignore or refuse modes. The test needs
  * a temporary file beside that file, so the result is false if the caller may not create one. */
