@@ -26,7 +26,8 @@ bool http_origin_is_foreign(const struct http_origin *site);
 
 /* Returns the host name that a browser has put in the Host header, and sets *len to its length. The
  * caller must check that the name belongs to this server. Returns NULL if no check is needed,
- * because the host is an IP address or localhost, or because the client is not a browser. */
+ * because the host is missing, is an IP address or is localhost, or because the client is not a
+ * browser. */
 const char *http_origin_claimed_name(const struct http_origin *site, size_t *len);
 
 #endif

@@ -21,8 +21,9 @@ struct shed {
     int64_t count; /* the number of connections that the server has closed */
 };
 
-/* Parses a request body of the form {"percentage": N}, where N is an integer from 0 to 100. Returns
- * a new request, or NULL if the body has any other form. */
+/* Parses a request body of the form {"percentage": N}, where N is an integer from 0 to 100. Other
+ * keys in the JSON object are ignored. Returns a new request, or NULL if the body is not such an
+ * object. */
 struct shed *shed_parse(const struct buf *body);
 void shed_print(const struct shed *s, json_t *out);
 /* Frees the request. Does nothing if s is NULL. */

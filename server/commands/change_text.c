@@ -109,7 +109,8 @@ static void put_line(struct buf *out, char sign, struct slice line)
 }
 
 /* Appends a diff of the lines a and b to out. The diff consists of the lines that are not in a
- * longest common subsequence of a and b. */
+ * longest common subsequence of a and b. If finding that subsequence needs a larger table than
+ * DIFF_CELLS_MAX allows, the diff consists of all the lines. */
 static void put_changed_lines(struct buf *out, const struct slice *a, size_t n,
                               const struct slice *b, size_t m)
 {

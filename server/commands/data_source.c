@@ -108,9 +108,9 @@ static void find_former_log(const char *suffix, struct replay_files *f)
 }
 
 /* Finds the transaction logs that belong to a directory of old data that a server has set aside.
- * With a dataLogDir, the old snapshots and the old logs are in two different places. If the
- * directory has no snapshot, it holds only txns that were truncated from the log, and the earlier
- * history is read from version-2. */
+ * With a dataLogDir, the old snapshots and the old logs are in two different places. If a directory
+ * version-2.replaced-* has no snapshot, it holds only txns that were truncated from the log, and
+ * the earlier history is read from version-2. */
 static void find_replaced(const char *live, const char *suffix, struct replay_files *f)
 {
     char *live_logs = find_paired_log(live);

@@ -22,13 +22,14 @@ struct data_source {
     struct replay_files files; /* data_source_fini frees the strings in this struct */
     struct version_file backup;
     /* The path of the server's log file, which holds the audit lines if the server was started by
-     * `zkserver start`. NULL if audit.enable is not set. */
+     * `zkserver start`. NULL unless SOURCE is a zoo.cfg that turns on audit.enable. */
     char *audit_log;
 };
 
 /* Parses a command's arguments into `options`, and finds the snapshots and logs that the argument
- * SOURCE names. `target` must point to a field of `options`. On failure, prints an error and
- * returns false. The caller should then exit with status 2, and must not free *out. */
+ * SOURCE names. `target` must point to a field of `options`. A usage error ends the process with
+ * status 2. On any other failure, prints an error and returns false. The caller should then exit
+ * with status 2, and must not free *out. */
 bool data_source_parse(const struct argp *argp, int argc, char **argv, void *options,
                        const struct tool_target *target, struct data_source *out);
 void data_source_fini(struct data_source *s);

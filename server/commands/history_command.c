@@ -202,8 +202,9 @@ static int list_txns(void *arg)
     return rc != 0 ? rc : history_tool_check_end(&h->tool);
 }
 
-/* Checks the range that --since and --until give. Prints a message and returns false if the range
- * covers no part of the history, or ends after the history. */
+/* Checks the range that --since and --until give. Prints a message and returns false if either
+ * point is a future time or a zxid after the end of the log. Does the same if --until is before the
+ * start of the history, or is before a --since of the same kind (zxid or time). */
 static bool check_range(struct history_run *h)
 {
     struct history_tool *t = &h->tool;

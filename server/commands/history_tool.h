@@ -56,7 +56,8 @@ int history_tool_apply(struct history_tool *t, const struct txn *txn, txn_op_fn 
 /* Checks the replay once it has reached the end of the log. Returns -ENODATA if a later snapshot or
  * a digest mismatch shows that txns are missing, and otherwise 0. */
 int history_tool_check_end(struct history_tool *t);
-/* Loads the last snapshot at or before `since`, and calls fn to replay the log from there. After
+/* Loads the last snapshot at or before `since`, and calls fn to replay the log from there. If
+ * `since` is POINT_NONE or precedes the history, the replay starts where the history begins. After
  * each gap in the log, loads the next snapshot and calls fn again. If changes of the subtree may be
  * missing, prints a message and returns false. */
 bool history_tool_walk(struct history_tool *t, struct point since, history_stretch_fn *fn,

@@ -10,8 +10,8 @@
 /*
  * Recovers the database of a stopped server as the server would at startup, and writes a snapshot
  * that includes the whole log, unless such a snapshot already exists. The caller must have locked
- * dirs with data_dirs_claim. If the snapshot does not fit on the disk and spare_dir is given, a
- * copy is saved in spare_dir while the logs are deleted to make room.
+ * dirs with data_dirs_claim. If the snapshot does not fit on a disk that also holds the logs, and
+ * spare_dir is given, a copy is saved in spare_dir while the logs are deleted to make room.
  *
  * Returns the snapshot's path, which the caller frees, and sets *zxid. On failure, prints a message
  * and returns NULL.

@@ -14,11 +14,13 @@ struct quorum_config;
  * otherwise. key is NULL for a setting that is not in the table of keys, such as server.N. */
 const char *config_doubt(const struct config_key *key, const char *name, const char *value);
 
-/* Returns a static error message if the value cannot work for this key, and NULL otherwise. */
+/* Returns a static error message if the key is clientPortAddress or secureClientPortAddress and the
+ * value includes a port, which cannot work. Otherwise returns NULL. */
 const char *config_mistake(const struct config_key *key, const char *value);
 
-/* Returns a warning that names two members with the same address, or NULL if there are none. The
- * usual cause is a server.N line that was copied and not edited. The caller frees the string. */
+/* Returns a warning that names two members with the same address, or NULL if it finds none. Only
+ * the first address of each member is compared. The usual cause is a server.N line that was copied
+ * and not edited. The caller frees the string. */
 char *config_doubt_members(const struct quorum_config *members);
 
 #endif

@@ -14,7 +14,8 @@ static bool matches(const char *pattern, const char *text)
     return fnmatch(pattern, text, 0) == 0;
 }
 
-/* Returns true if the key enables or restricts authentication, encryption or auditing. */
+/* Returns true if the key matches one of the patterns below, which cover settings that enable or
+ * restrict authentication, encryption or auditing. */
 static bool is_protective(const char *name)
 {
     static const char *const patterns[] = {

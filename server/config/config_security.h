@@ -13,9 +13,10 @@
  * the server can honour the setting, or can safely ignore it. */
 const char *config_security_refusal(const char *name, const char *value);
 
-/* Returns true if the key controls authentication, encryption or auditing, and value differs from
- * its default. Ignoring such a setting because its key was misspelled could leave the server less
- * protected. name is the correct spelling of the key. */
+/* Returns true if the key is one of the security settings that config_security.c lists, such as
+ * ssl.* and audit.enable, and value differs from its default. Ignoring such a setting because its
+ * key was misspelled could leave the server less protected. name is the correct spelling of the
+ * key. */
 bool config_security_is_at_stake(const char *name, const char *value);
 
 #endif

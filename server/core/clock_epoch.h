@@ -53,8 +53,9 @@ enum {
 };
 
 /* Returns an epoch that should be higher than any epoch that other servers have started since
- * used_epoch. The result is normally derived from the clock in periods of ten minutes. If
- * used_epoch has reached CLOCK_EPOCH_LARGE, the result is derived from the clock in seconds. */
+ * used_epoch. The result is normally derived from the clock in periods of ten minutes, or in
+ * seconds if used_epoch has reached CLOCK_EPOCH_LARGE. If the clock is wrong, the result is
+ * used_epoch plus CLOCK_EPOCH_SKIP. */
 static inline int64_t clock_epoch_after(int64_t used_epoch, int64_t wall_ms)
 {
     int64_t fine = clock_epoch_at(wall_ms);

@@ -18,8 +18,8 @@ static const char divergence_key[] = "\n#fork=1,";
 
 /* ---- the point where the histories diverged -------------------------------------------------- */
 
-/* Returns a digest of the quota limits. The tree's own digest omits the znodes below /zookeeper,
- * and the quota limits are the only data that clients write there. */
+/* Returns a digest of the quota limits. Clients write these limits, but the tree's own digest omits
+ * them, because they are stored below /zookeeper. */
 static uint64_t digest_quotas(const struct data_tree *t)
 {
     uint64_t sum = 0;
@@ -170,9 +170,9 @@ enum verdict {
     WRITE,
     /* The operation counts as a write if the digest of the persistent znodes has changed. */
     BY_DIGEST,
-    /* The operation counts as a write if the digest of the persistent znodes has changed. It also
-     * counts if the operation's session was created before the histories diverged and is still
-     * open. */
+    /* The operation counts as a write if the digest of the persistent znodes has changed. With
+     * DIVERGENCE_LOCKS_COUNT, it also counts if the operation's session was created before the
+     * histories diverged and is still open. */
     EDIT,
 };
 

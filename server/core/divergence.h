@@ -55,8 +55,8 @@ struct divergence {
     int64_t previous_epoch;
 };
 
-/* Returns a digest of everything that clients have written to the tree. Takes time proportional to
- * the number of quotas. */
+/* Returns a digest of the znodes outside /zookeeper and of the quota limits. Takes time
+ * proportional to the number of quotas. */
 int64_t divergence_digest_tree(const struct data_tree *t);
 /* Returns the point at which a server's history diverges if the server leaves its quorum now. t is
  * the server's tree, and zxid is the end of its history (see zxid_position). The function walks the

@@ -8,9 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Returns true if the response is a comma-separated list of name=value pairs, has no duplicate
- * names, and is within the RFC's length limit. libsasl2 leaks memory on some malformed responses,
- * which any unauthenticated client could send. */
+/* Returns true if the response is a comma-separated list of at most 32 name=value pairs, has no
+ * duplicate names, and is within the RFC's length limit. libsasl2 leaks memory on some malformed
+ * responses, which any unauthenticated client could send. */
 bool digest_response_is_sound(const uint8_t *bytes, size_t len);
 
 #endif

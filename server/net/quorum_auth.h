@@ -62,11 +62,16 @@ struct quorum_auth {
     void *arg;
 };
 
-/* quorum_auth_accept begins authentication on an incoming connection, and quorum_auth_connect on an
+/*
+ * quorum_auth_accept begins authentication on an incoming connection, and quorum_auth_connect on an
  * outgoing connection. If `all` is NULL, or if there are no credentials for an outgoing connection,
- * the state becomes QUORUM_AUTH_DONE at once. Otherwise the event loop calls fn whenever the state
- * changes or `out` has more data to send. These functions never call fn directly. `config` is
- * borrowed. */
+ * the state becomes QUORUM_AUTH_DONE at once. `config` is borrowed.
+ *
+ * Otherwise the event loop calls fn after a timeout, and each time the SASL thread has processed a
+ * token. The state may then have changed, and `out` may have more data to send. quorum_auth_take
+ * and quorum_auth_take_end can change the state too, but no function of this header calls fn
+ * directly.
+ */
 void quorum_auth_accept(struct quorum_auth *l, const char *peer,
                         const struct quorum_auth_config *all,
                         const struct quorum_config *const *config, struct buf *out,
@@ -74,7 +79,8 @@ void quorum_auth_accept(struct quorum_auth *l, const char *peer,
 void quorum_auth_connect(struct quorum_auth *l, const char *peer,
                          const struct quorum_auth_config *all, const char *host, struct buf *out,
                          void (*fn)(void *arg), void *arg);
-/* Consumes the next authentication packet from the connection's input, if it is complete. */
+/* Consumes the next authentication packet from the connection's input, if it is complete. Does
+ * nothing once authentication has ended, or while the SASL thread is processing a token. */
 void quorum_auth_take(struct quorum_auth *l, struct buf *in);
 /* Reports that the peer has closed the connection, so that no more input will arrive. */
 void quorum_auth_take_end(struct quorum_auth *l);

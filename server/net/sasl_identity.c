@@ -61,8 +61,8 @@ static char *find_default_realm(void)
 }
 
 /* Returns the name of a Kerberos replay cache in data_dir if the default location (/var/tmp or
- * TMPDIR) is not writable, and NULL if no other cache is needed. MIT Kerberos fails every login if
- * it cannot write its replay cache. */
+ * TMPDIR) is not writable, and no KRB5RCACHE* environment variable configures the cache. Otherwise
+ * returns NULL. MIT Kerberos fails every login if it cannot write its replay cache. */
 static char *choose_replay_cache(const char *data_dir)
 {
     const char *default_dir = getenv("TMPDIR");

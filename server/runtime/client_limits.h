@@ -45,14 +45,15 @@ void client_limits_grant_room(struct client_limits *s);
 /* Returns true if read requests are still deferred although memory is now available for their
  * replies. The next iteration of the event loop can answer them. */
 bool client_limits_has_replies_due(const struct client_limits *s);
-/* Stops reading from conn if that client or the whole server has too many outstanding requests, and
- * logs any limits that were hit. Call this function after each frame from conn has been handled. */
+/* Stops reading from conn if that client has too many outstanding requests, or if it has any while
+ * the whole server is busy. Also stops reading during shutdown, and logs any limits that were hit.
+ * Call this function after each frame from conn has been handled. */
 void client_limits_on_request(struct client_limits *s, struct client_conn *conn);
 /* Resumes reading from the client c if its backlog has shrunk enough. Call it after sending replies
  * to c. */
 void client_limits_on_reply(const struct client *c);
-/* Resumes reading from the paused clients if the server is no longer busy. Call it once per loop
- * iteration. */
+/* Resumes reading from the paused clients if the server is no longer busy, and is not shutting
+ * down. Call it once per loop iteration. */
 void client_limits_turn(struct client_limits *s);
 /* Logs a warning if a write has exceeded a soft quota. Call it once per loop iteration. */
 void client_limits_log_quota(struct client_limits *s);

@@ -11,9 +11,9 @@
 #include "server/store/backup_tree.h"
 
 /* Returns true if the directories hold the database that the backup was taken from. One of three
- * signs is enough: a snapshot in snapshot_dir has the backup's database id, a snapshot has one of
- * the backup's znodes, or the log in log_dir has the backup's latest change. Files that cannot be
- * read are ignored. */
+ * signs is enough: a snapshot in snapshot_dir has the backup's database id and identity_is_full
+ * accepts that id, a snapshot has one of the backup's znodes, or the log in log_dir has the
+ * backup's latest change. Files that cannot be read are ignored. */
 bool backup_is_of_directory(const struct backup_tree *backup, const struct fsops *fs,
                             const char *snapshot_dir, const char *log_dir);
 

@@ -20,8 +20,8 @@ bool disk_space_wants_snapshot(int64_t log_bytes, int64_t tree_bytes, int64_t lo
  * old files never regains the space, so it must have far more free space. */
 bool disk_space_allows_extra_snapshot(struct fs_space space, int64_t tree_bytes, bool purges);
 
-/* Returns true if the disk is so full that old snapshots and logs must be deleted. snapshot_bytes
- * is the size of the newest snapshot. */
+/* Returns true if disk space is low. disk_space_wants_purge decides whether old snapshots and logs
+ * are then worth deleting. snapshot_bytes is the size of the newest snapshot. */
 bool disk_space_is_low(struct fs_space space, int64_t snapshot_bytes);
 
 /* Returns true if disk space is low and it would help to delete old snapshots and logs, whose total

@@ -377,7 +377,7 @@ int replaced_keep_branch(const struct fsops *fs, const char *snapshot_dir, const
 /* ---- deleting saved histories ---------------------------------------------------------------- */
 
 /* Returns true if the saved history in dir is more than a week old. Also returns true if its
- * replacedAt file cannot be read, which means that the directory was never completed. */
+ * replacedAt file cannot be read, as happens if the directory was never completed. */
 static bool is_old(const struct fsops *fs, const char *dir)
 {
     int64_t since_ms;

@@ -9,10 +9,11 @@
  *
  * The files are kept next to version-2, in a directory such as version-2.replaced-10000002a, whose
  * name gives the last zxid of the discarded history. The file replacedAt in that directory records
- * when the history was replaced, in milliseconds. Each directory has a snapshot and the log that
- * follows it, so `zkserver export` needs no other files. With a dataLogDir, the logs go to a
- * directory of the same name in dataLogDir. If version-2 is a mount point or a symbolic link, the
- * directory is inside version-2 (volume.h).
+ * when the history was replaced, in milliseconds. A directory normally has a snapshot and the log
+ * that follows it, so `zkserver export` needs no other files. On a nearly full disk,
+ * replaced_release_bases may delete the snapshot. With a dataLogDir, the logs go to a directory of
+ * the same name in dataLogDir. If version-2 is a mount point or a symbolic link, the directory is
+ * inside version-2 (volume.h).
  *
  * A directory is kept for a week. If there are more than five, those with the lowest zxids are
  * deleted.

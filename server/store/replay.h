@@ -24,7 +24,9 @@ struct replay_files {
     /* If not NULL, a directory with txns that were truncated from the log (replaced.h). From the
      * first of these txns on, the replay reads this directory instead of log_dir. */
     char *branch_dir;
-    bool is_set_aside;      /* true for a directory version-2.replaced-* or version-2.before-* */
+    /* True for a directory version-2.replaced-* or version-2.before-*, unless the log directory was
+     * given separately. */
+    bool is_set_aside;
     size_t frame_bytes_max; /* the value of jute.maxbuffer */
     bool ignores_digests;   /* true if the configuration has digest.enabled=false */
 };
@@ -107,9 +109,10 @@ int replay_find_file_at(const struct replay *r, int64_t wall_ms, int64_t *zxid);
  * ancestor. That number changes if the subtree was created and deleted during the gap.
  */
 uint64_t replay_sum_subtree(const struct replay *r, const char *path);
-/* Returns a checksum that changes only when a znode in the subtree at path is deleted. To compare
- * the trees before and after a gap in the log, pass the last zxid before the gap as gap_zxid in
- * both calls. */
+/* Returns a checksum that changes when a znode in the subtree at path is deleted. If the subtree's
+ * root is missing or was created after gap_zxid, deleting another child of one of its ancestors can
+ * change the checksum too. To compare the trees before and after a gap in the log, pass the last
+ * zxid before the gap as gap_zxid in both calls. */
 uint64_t replay_sum_deletions(const struct replay *r, const char *path, int64_t gap_zxid);
 
 /* Loads the tree from the snapshot at index, and moves the read position to just after that

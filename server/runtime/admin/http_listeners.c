@@ -120,8 +120,8 @@ static int open_admin(struct admin *admin)
     return cfg->admin_enabled ? open_listener(admin, &wanted, &admin->http[HTTP_ADMIN]) : 0;
 }
 
-/* Opens the metrics ports. If the HTTP and HTTPS port numbers are equal, a single port accepts both
- * protocols. */
+/* Opens the metrics ports. If the HTTP and HTTPS port numbers are equal and not 0, a single port
+ * accepts both protocols. */
 static int open_metrics(struct admin *admin)
 {
     const struct config *cfg = admin->rt->cfg;

@@ -64,7 +64,7 @@ void runtime_after_step(struct runtime *rt);
  * logged the cause. */
 void runtime_fail(struct runtime *rt, int err);
 /* Loads the TLS certificates for client connections, unless they are already loaded. Returns 0, or
- * -EINVAL after logging an error. */
+ * -errno after logging an error. */
 int runtime_open_client_tls(struct runtime *rt);
 
 #endif

@@ -18,7 +18,7 @@ struct absence_watch {
 };
 
 /* Starts checking periodically whether the other members are absent. The checks stop by themselves
- * as soon as this server is not waiting to become the only member. */
+ * once this server no longer wants to become the only member (ensemble_wants_to_be_sole). */
 void absence_watch_start(struct absence_watch *w, struct runtime *rt, struct election_port *port);
 void absence_watch_stop(struct absence_watch *w);
 

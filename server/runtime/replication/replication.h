@@ -8,8 +8,8 @@
  * It passes the actions that involve the disk to the storage module. Call these functions on the
  * event loop's thread.
  *
- * A standalone server may call every function except replication_on_action, and the calls do
- * nothing.
+ * A standalone server may call every function except replication_on_action and
+ * replication_on_received_saved, and the calls do nothing.
  */
 #include "server/net/election_port.h"
 #include "server/net/learner_port.h"
@@ -57,7 +57,9 @@ struct replication {
 int replication_start(struct replication *r);
 void replication_stop(struct replication *r);
 
-/* Executes a replication action (PEER_DO_ZAB) at once, before peer_step returns. */
+/* Executes or starts a replication action (PEER_DO_ZAB) before peer_step returns. Ignores the
+ * action if the server is stopping, or if a disk failure has not been passed to the ZAB state
+ * machine yet. */
 void replication_on_action(struct replication *r, const struct zab *z, const struct zab_action *a);
 /* Passes a pending disk failure to the ZAB state machine, and logs changes of read-only mode. */
 void replication_after_step(struct replication *r);

@@ -29,12 +29,13 @@ struct storage_ops {
      * snapshot failed or was cancelled. */
     void (*on_snapshot)(void *arg, int64_t zxid, int error);
     /* Called when storage_restore has ended. zxid is the zxid of the restored tree, or 0 if the
-     * server is stopping. reason is a static string if the restore failed, and NULL otherwise. If
-     * there are several calls for one restore, only the first counts. */
+     * server is stopping or the disk has failed. reason is a static string if the backup could not
+     * be written and the server continues, and NULL otherwise. If there are several calls for one
+     * restore, only the first counts. */
     void (*on_restored)(void *arg, int64_t zxid, const char *reason);
     /* Called when the snapshot that storage_save_received started is durable. */
     void (*on_received_saved)(void *arg);
-    /* Returns true if the tree is being sent to a learner. No snapshot can be written during that
+    /* Returns true if the tree is being sent to a learner. No snapshot can begin during that
      * transfer, because the tree can provide only one point-in-time image at a time. */
     bool (*is_transferring)(void *arg);
     /* Cancels any transfer of the tree to a learner, because the tree is about to be replaced. */
@@ -131,7 +132,8 @@ void storage_save_received(struct storage *s, int64_t shared_zxid);
 void storage_cancel_snapshot(struct storage *s);
 
 /* Handles a disk failure, and logs "cannot <what>". A standalone server then exits. An ensemble
- * member leaves the quorum until its disk works again (S13). */
+ * member leaves the quorum until its disk works again (S13), and ignores further calls until
+ * then. */
 void storage_fail(struct storage *s, int err, const char *what);
 
 /* ---- history_jobs.c ---- */
