@@ -148,7 +148,8 @@ static int probe(struct planner *p, struct vec acl, bool *may_fill)
 
 /* Tests on the server whether acl would lock this session out of the current znode. Returns false
  * if the session could not read the znode, or could not create and delete its children. Reports a
- * conflict if the server rejects the ACL as invalid. */
+ * conflict if the server rejects the ACL as invalid. Once LEAF_PROBES_MAX ACLs have been tested,
+ * the function returns true without a test unless is_parent is true. */
 static bool check_acl(struct planner *p, struct vec acl, bool is_parent)
 {
     bool may_fill = true;
@@ -262,7 +263,8 @@ static void plan_create(struct planner *p, const struct export_znode *source)
 /* ---- update ---------------------------------------------------------------------------------- */
 
 /* Reports a conflict if the server rejects the new ACL as invalid. Without this check the final
- * setACL would fail, and leave the znode with the restricted ACL that it has during the import. */
+ * setACL would fail, and leave the znode with the restricted ACL that it has during the import. The
+ * check is skipped once LEAF_PROBES_MAX ACLs have been tested. */
 static void check_new_acl(struct planner *p, struct vec acl)
 {
     bool may_fill;
@@ -272,8 +274,9 @@ static void check_new_acl(struct planner *p, struct vec acl)
     }
 }
 
-/* Returns true if acl would give the session all permissions. Returns false if the trial request
- * that tests this on the server fails. */
+/* Returns true if acl grants all permissions to everyone, or has a single entry that gives this
+ * session all permissions. Returns false if the trial request that tests this on the server
+ * fails. */
 static bool has_full_access(struct planner *p, struct vec acl)
 {
     if (export_acl_grants_world(acl, PERM_ALL)) {

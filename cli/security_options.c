@@ -229,8 +229,9 @@ static bool take_properties(struct load *l)
     return true;
 }
 
-/* Clears the TLS settings. This is called when the configuration file turns TLS off, because
- * ZooKeeper's Java client then ignores the other TLS settings too. */
+/* Clears the TLS settings that have text values, and resets host name verification. This is called
+ * when the configuration file turns TLS off, because ZooKeeper's Java client then ignores the other
+ * TLS settings too. */
 static void drop_tls(struct security *s)
 {
     for (size_t i = 0; i < sizeof(properties) / sizeof(properties[0]); i++) {

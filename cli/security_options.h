@@ -13,7 +13,8 @@
  * "tls,tls_ca=ca.pem". A backslash escapes the next character, such as a comma. */
 bool security_options_parse(struct security *s, const char *list);
 /* Loads a file of Java properties, as zkCli.sh does for -client-configuration. Properties that do
- * not concern TLS or authentication are ignored. */
+ * not concern TLS or authentication are ignored, but an invisible character in a key is an
+ * error. */
 bool security_options_load(struct security *s, const char *file);
 
 #endif

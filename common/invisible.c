@@ -8,7 +8,8 @@
 #define THERE_IS(what, bytes) "there is a " what " (" bytes ") in this line; type the line again"
 
 /* Returns true if text contains a no-break space in Latin-1 or Windows "ANSI" encoding, which is
- * the single byte 0xa0. In UTF-8, that byte always follows another non-ASCII byte. */
+ * the single byte 0xa0. That byte does not count after another non-ASCII byte, because it may then
+ * be part of a UTF-8 character. */
 static bool has_latin1_space(const char *text)
 {
     const char *at = strchr(text, 0xa0);

@@ -6,8 +6,9 @@
  * This module is pure (it does no I/O). */
 #include <stdbool.h>
 
-/* Returns a warning, as a constant string, if the value is quoted, ends in a comment or contains an
- * invisible character. Otherwise returns NULL. */
+/* Returns a warning, as a constant string, if the value is quoted, contains an invisible character
+ * or appears to end in a comment. Otherwise returns NULL. A comment is detected only if the value's
+ * first '#' follows a space or a tab. */
 const char *value_warning(const char *value);
 
 /* Returns true if the value is false, no, off or 0, ignoring case. Java differs: it reads every

@@ -19,7 +19,7 @@
  *      install/    renders, checks and installs a local copy, and rolls it back
  *      publish/    stores a value by compare-and-set, and keeps its history
  *
- * Functions return 0 or -errno unless their comments say otherwise. Times come from clock_boot_ms.
+ * Most functions that return an int return 0 or -errno. Times come from clock_boot_ms.
  */
 #include <stdbool.h>
 

@@ -47,7 +47,7 @@ struct publisher {
     int64_t deadline_ms;
 };
 
-/* ---- the input: each function returns an exit status ----------------------------------------- */
+/* ---- the input: each int result is an exit status -------------------------------------------- */
 
 /* Reads a local file, a pipe, or the latest value of a file on a mount. If is_optional is true, a
  * missing file counts as empty. */
@@ -274,7 +274,8 @@ static enum publish_event event_of(int err)
     return store_is_outage(err) ? PUBLISH_ON_OUTAGE : PUBLISH_ON_ERROR;
 }
 
-/* Converts the result of an operation into an event for the state machine, and prints any error. */
+/* Converts the result of an operation into an event for the state machine. Prints the error, unless
+ * it is a conflict (-ESTALE) or an interruption (-EINTR). */
 static enum publish_event conclude(int err, const char *verb, const char *path)
 {
     return event_of(store_report(verb, path, err));
@@ -331,8 +332,9 @@ static enum publish_event check_followers(const struct publisher *p)
     return PUBLISH_ON_NO_VERDICT;
 }
 
-/* With --group, checks that the group has followers and locks its directory. Without that lock,
- * this publisher could replace another publisher's bad value, and later restore that bad value. */
+/* With --group, checks that the group has followers, unless --hosts allows waiting for them. Then
+ * locks the group's directory. Without that lock, this publisher could replace another publisher's
+ * bad value, and later restore that bad value. */
 static enum publish_event join(struct publisher *p)
 {
     if (!p->o->group) {
@@ -376,8 +378,9 @@ static enum publish_event load(struct publisher *p)
     return signals_stop() ? PUBLISH_ON_STOP : event;
 }
 
-/* Warns if the new file is more widely readable than its source. Only a regular source file counts,
- * since the mode of a pipe or a terminal says nothing about the value. */
+/* Warns if the new file is more widely readable than its source, but only on a terminal and without
+ * --mode. Only a regular source file counts, since the mode of a pipe or a terminal says nothing
+ * about the value. */
 static void warn_if_exposed(const struct publisher *p)
 {
     if (p->o->access.mode >= 0 || !S_ISREG(p->source_mode) || !say_has_terminal()) {

@@ -40,8 +40,8 @@ static void say_name_taken(const char *dir, const char *name)
     say("cannot register in %s: another instance has the name %s; use --name", dir, name);
 }
 
-/* If another instance has the name, tells the user that the registration will wait. The mount waits
- * for such a name in case its owner is a session that is about to expire. */
+/* If another instance has the name, tells a user at a terminal that the registration will wait. The
+ * mount waits for such a name in case its owner is a session that is about to expire. */
 static void note_wait(const char *dir, const char *path)
 {
     if (files_check_session(dir) == 0 && access(path, F_OK) == 0) {

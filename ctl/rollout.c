@@ -83,9 +83,10 @@ static enum report_state state_of_host(const struct content *hosts, const char *
     return REPORT_NONE;
 }
 
-/* Counts the hosts that appear in GROUP/turns but not in `hosts`. If the version took a host down,
- * its file in GROUP/hosts is gone, and the host counts as failed. A host that has joined since
- * `hosts` was read counts as pending, and an inotify event will cause a recount. */
+/* Counts the hosts that are missing from `hosts`, but that GROUP/turns shows as having failed with
+ * this version or as still installing it. If the version took a host down, its file in GROUP/hosts
+ * is gone, and the host counts as failed. A host that has joined since `hosts` was read counts as
+ * pending, and an inotify event will cause a recount. */
 static void count_turns(struct tally *t, const struct group *g, const struct content *turns,
                         const struct content *hosts, const char *version)
 {
@@ -137,7 +138,7 @@ static bool is_replaced(const struct rollout *r, const struct content *source, i
 }
 
 /* Reads the source and the group, and counts the hosts' results in `t`. Returns the path that could
- * not be read, or NULL. */
+ * not be read, or NULL. A missing group also gives NULL. */
 static const char *count(const struct rollout *r, struct tally *t, int *err)
 {
     const struct ctl_options *o = r->o;

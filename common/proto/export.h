@@ -5,7 +5,8 @@
 /*
  * Writes a subtree as JSON Lines, in the export format of docs/dev/export.md. Equal subtrees
  * produce identical bytes, whether they are read through a client session or directly from a
- * server's tree. This module is pure (it does no I/O).
+ * server's tree, provided that the session may read all znodes and their unmasked ACLs. This module
+ * is pure (it does no I/O).
  *
  * To write an export, call export_put_header, then append one record for each znode in the order of
  * export_compare_paths, and finally call export_put_end. That order is depth-first: a parent

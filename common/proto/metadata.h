@@ -16,8 +16,10 @@
 #define METADATA_SCHEME "digest"
 
 enum {
-    METADATA_TEXT_SIZE = 96,   /* enough for any id or description, including the NUL */
-    METADATA_ENTRY_BYTES = 84, /* the maximum size of a file's metadata entry on the wire */
+    METADATA_TEXT_SIZE = 96, /* enough for any id or description, including the NUL */
+    /* The maximum size on the wire of the metadata entry of a regular file or a symbolic link. The
+     * entry of a device can be larger. */
+    METADATA_ENTRY_BYTES = 84,
     METADATA_MINOR_BITS = 20,
 };
 

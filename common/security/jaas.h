@@ -11,9 +11,9 @@
  *          user_bob="secret";
  *      };
  *
- * The syntax is that of Java's ConfigFile, with one difference. Java's system properties do not
- * exist here, so a value that contains ${NAME} is an error, but only in the section that the caller
- * requests.
+ * The syntax follows Java's ConfigFile, but is stricter. For example, a word must not begin with a
+ * typographic quote. Java's system properties do not exist here, so a value that contains ${NAME}
+ * is an error, but only in the section that the caller requests. ${/} is allowed, and is a slash.
  *
  * This module is pure (it does no I/O). It never copies a password, because the parsed section
  * points into the caller's text. To read a file, use common/security/jaas_file.h.

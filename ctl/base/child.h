@@ -3,9 +3,10 @@
 #define CTL_BASE_CHILD_H
 
 /*
- * Starts, signals and reaps child processes. Each child leads its own process group, and the kernel
- * kills that group if the parent dies before it calls child_release. Children that run a user's
- * program are supervised through command.h.
+ * Starts, signals and reaps child processes. Each child that child_fork starts leads its own
+ * process group. Unless the caller passes outlives_parent, the kernel kills that group if the
+ * parent dies before it calls child_release. Children that run a user's program are supervised
+ * through command.h.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -49,8 +49,8 @@ void monitor_look_again(struct monitor *m);
  * which saves requests to the daemon. */
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device);
 
-/* Resolves an absolute path like realpath. It also watches the components on the way, including one
- * that is missing, and finally the resolved path. */
+/* Resolves an absolute path like realpath, and watches the resolved path. On the way, it also
+ * watches each symbolic link, and each component on a FUSE mount, including one that is missing. */
 int monitor_resolve(struct monitor *m, const char *path, char real[PATH_MAX]);
 
 /* Waits until a watched file changes, a mount on a watched path changes, or the descriptor `held`

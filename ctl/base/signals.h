@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* A SIGTERM or SIGINT that is repeated within this time counts only once. */
+/* If the first SIGTERM or SIGINT is repeated within this time, it counts only once. */
 enum { SIGNALS_SAME_STOP_MS = 200 };
 
 enum { SIGNALS_POLL_MAX = 7 };
@@ -66,11 +66,13 @@ void signals_stop_at_hangup(bool stops);
 void signals_take_hangup_for_reload(void);
 
 /* Sends a signal to the caller's process group, which missed it because a command owned the
- * terminal when the user pressed the key. Does nothing if `number` is 0. */
+ * terminal when the user pressed the key. Does nothing if `number` is 0, or if the caller is not in
+ * the process group of the original zkfsctl process. */
 void signals_share_keyboard(int number);
 
-/* Kills this process with SIGINT if the exit status stands for SIGINT, or if a calling script also
- * received ^C. After a normal exit, bash would continue the script. */
+/* Kills this process with SIGINT in two cases: if SIGINT requested the exit and the exit status
+ * stands for that signal, or if a calling script also received ^C. After a normal exit, bash would
+ * continue the script. */
 void signals_die_of_interrupt(int status);
 
 /* Polls at most SIGNALS_POLL_MAX descriptors until one is ready, a signal arrives or the deadline

@@ -213,7 +213,7 @@ static bool recheck(struct command *c, int64_t now_ms)
 
 /* Gives the terminal to a command that needs it. If zkfsctl is itself in the background, it
  * forwards the signal to its own process group, so that the shell or an outer zkfsctl learns that
- * the terminal is needed. */
+ * the terminal is needed. It does so only if is_main is true and c->terminal.was_given is false. */
 static void on_terminal_needed(struct command *c, int number)
 {
     if (c->terminal.was_given && !c->wants_terminal && terminal_is_with(c->child.pid)) {

@@ -50,8 +50,8 @@ bool pgroups_signal(struct pgroups *g, int number);
 void pgroups_signal_own(struct pgroups *g, int number);
 void pgroups_signal_others(struct pgroups *g, int number);
 
-/* Sends SIGSTOP to all of the command's processes and updates the set, so that no process can
- * create or orphan a group before the next signal. */
+/* Sends SIGSTOP to the command's processes and updates the set, so that they cannot create or
+ * orphan a group before the next signal. A process that the caller may not signal keeps running. */
 void pgroups_freeze(struct pgroups *g);
 
 /* Flags every known group, except the command's own, as still having to receive the termination
@@ -69,7 +69,8 @@ bool pgroups_has_awaited(const struct pgroups *g, int number);
 
 /* Sends the signal to the process. If the process is a wrapper, the function also recurses into
  * each child that is in the command's own group and would survive the signal. A process counts as a
- * wrapper if it ignores the signal, or blocks it while waiting for a child. */
+ * wrapper if it ignores the signal, or blocks it while waiting for a child. A process that is in
+ * sigwait never counts as a wrapper. */
 void pgroups_signal_past_wrappers(const struct pgroups *g, pid_t pid, int number);
 
 enum pgroups_member { PGROUPS_ANY_USER, PGROUPS_OTHER_USER };

@@ -27,7 +27,8 @@ struct script_job {
     const char *script; /* a script for /bin/sh, or NULL to execute argv */
     char *const *argv;
     const struct buf *input; /* the script's standard input, or NULL for empty input */
-    /* Collects standard output; if NULL, that output is merged with standard error. */
+    /* Collects standard output. If NULL, that output is merged with standard error, except for a
+     * COMMAND_RELOAD. */
     struct buf *output;
     int64_t timeout_ms;
     const struct script_interrupt *interrupt; /* may be NULL */

@@ -4,7 +4,7 @@
 
 /*
  * Runs a command while a lock is held, and terminates the command's processes before another host
- * can get the lock.
+ * can get the lock. The exception is a process that zkfsctl lacks permission to signal.
  *
  * Two processes share the work. zkfsctl regularly confirms the lock through the mount, where it may
  * block, and sends each confirmation to its child, the supervisor. The supervisor never accesses
@@ -38,8 +38,10 @@ struct supervisor_result {
     int status; /* the command's exit status */
 };
 
-/* Runs the command under the lock, with the fencing token in ZKFS_FENCE. Returns 0 once none of the
- * command's processes is left, or -errno if the command was not started. */
+/* Runs the command under the lock, with the fencing token in ZKFS_FENCE. Returns 0 once the
+ * command's process groups (pgroups.h) are empty, or -errno if the lock could not be confirmed or
+ * the supervisor process could not be started. If the supervisor cannot start the command, the
+ * function returns 0, and result->status reports the failure. */
 int supervisor_run(const struct supervisor_job *job, struct supervisor_result *result);
 
 #endif
