@@ -207,8 +207,10 @@ enum action_kind {
      * the next daemon, in case one takes over the mount. If `number` is not 0, also record that the
      * request has succeeded. */
     ACTION_BEGUN,
-    ACTION_TRIM,    /* return free memory to the system; `number` bytes have been freed */
-    ACTION_DRAINED, /* report that all in-memory data has been stored after MOUNT_ON_STOP */
+    ACTION_TRIM, /* return free memory to the system; `number` bytes have been freed */
+    /* Report that the attempts to store in-memory data after MOUNT_ON_STOP have ended. Files that
+     * could not be stored may still be in memory; see mount_each_unstored. */
+    ACTION_DRAINED,
     /* Do nothing. The action serves as a barrier: its completion shows the core that the preceding
      * actions are complete. */
     ACTION_NOTHING,

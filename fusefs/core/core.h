@@ -3,10 +3,11 @@
 #define FUSEFS_CORE_CORE_H
 
 /*
- * Defines the state of one mount, which is private to fusefs/core. Every function of the core runs
- * inside a call of mount_step (mount.h), so there is no concurrency. An operation that has to wait
- * keeps its FUSE request (request.h) and a reference to each inode that it needs. The operation
- * then continues in a callback, during a later call of mount_step (zk_request.h, action.h).
+ * Defines the state of one mount, which is private to fusefs/core. The core handles each event
+ * inside a call of mount_step (mount.h). These calls do not overlap, so there is no concurrency. An
+ * operation that has to wait keeps its FUSE request (request.h) and a reference to each inode that
+ * it needs. The operation then continues in a callback, during a later call of mount_step
+ * (zk_request.h, action.h).
  *
  * The core is divided into the following layers, lowest first. Each layer uses only the layers
  * listed before it, and mount.c dispatches events to all of them.
@@ -27,9 +28,9 @@
  *
  * tests/lint-arrows parses this table, and the comments that name the layers in struct core. A
  * layer calls a higher layer only through callbacks, such as those in file/compat_hooks.h. From
- * read/ upwards, each layer's state is opaque in struct core. The state that a layer attaches to an
- * inode or a file handle is opaque to lower layers, and is allocated only for the inodes and
- * handles that need it.
+ * read/ upwards, most of each layer's state is opaque in struct core. The state that a layer
+ * attaches to an inode or a file handle is opaque to lower layers, and is allocated only for the
+ * inodes and handles that need it.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -77,7 +78,7 @@ enum core_phase {
     CORE_SERVING,
     /* The mount is storing the data that exists only in memory, and sends no more notifications. */
     CORE_STOPPING,
-    CORE_DRAINED, /* all data that existed only in memory has been stored */
+    CORE_DRAINED, /* the attempts to store the data that existed only in memory have ended */
     CORE_CLOSED,  /* the session is closed and the notifier threads have exited */
 };
 

@@ -97,7 +97,8 @@ void mount_begin_copy(struct core *core);
  * from before the copy. */
 bool mount_is_copying(const struct core *core);
 
-/* Returns the number of inodes. A copy of the mount's whole state has one record for each inode. */
+/* Returns the number of inodes. A copy of the mount's whole state has roughly one record for each
+ * inode. */
 size_t mount_inode_count(const struct core *core);
 
 /* Returns true if a ZooKeeper write is in flight, or if an operation is waiting for a deferred

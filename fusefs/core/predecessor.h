@@ -35,9 +35,9 @@ enum mount_access {
 };
 
 /* Calls fn for each path to which a new daemon needs access in order to take over the mount whose
- * state is saved in `log`. The paths are the mount's open files, its files with data not yet stored
- * in ZooKeeper, and some of the directories that it may read. They also include the znodes of its
- * locks and of its registrations in .zk/service. */
+ * state is saved in `log`. The paths are the mount's open files, the directories of its files that
+ * exist only in memory, and some of the directories that it may read. They also include the znodes
+ * of its locks and of its registrations in .zk/service. */
 void mount_each_access(const uint8_t *log, size_t len,
                        void (*fn)(void *arg, enum mount_access access, const char *path),
                        void *arg);

@@ -108,9 +108,9 @@ bool in_doubt_reads_again(int rc)
 }
 
 /* Returns true if the znode must be read to find out what happened to the write. That is necessary
- * if the reply was lost. It is also necessary if the server refused the write, and an earlier
- * attempt by this mount may have caused the refusal. With c->reads_rival, a create that finds its
- * name taken is always followed by a read. */
+ * if the connection was lost before the reply arrived. It is also necessary if the server refused
+ * the write, and an earlier attempt by this mount may have caused the refusal. With c->reads_rival,
+ * a create that finds its name taken is always followed by a read. */
 static bool needs_read_back(const struct in_doubt_write *c, int rc)
 {
     int refusal = c->kind == IN_DOUBT_SET      ? ZBADVERSION

@@ -11,6 +11,9 @@
  *      anything else  The write fails if it certainly was not applied. Otherwise the
  *                     outcome is unknown, which is reported as ZSYSTEMERROR (EIO).
  *
+ * An existing znode proves that a create was applied only if the create is of the kind
+ * IN_DOUBT_CREATE.
+ *
  * The server may still apply the original request after the read. The resent request then fails,
  * and the znode is read back again. This module does no I/O.
  */
@@ -52,7 +55,7 @@ struct in_doubt_write {
     int resent;        /* number of times that the write was resent */
     bool was_in_doubt; /* at least one attempt got no reply */
     /* True if the next reply belongs to the read that checks the write's outcome, and not to the
-     * write itself. Only in_doubt_step uses this flag. */
+     * write itself. Only in_doubt_step sets this flag. */
     bool is_reading_back;
 };
 

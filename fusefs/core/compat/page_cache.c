@@ -206,7 +206,7 @@ void page_cache_advance_readers(struct inode *inode)
 
 /* Records which version of the file the kernel's cached pages now belong to. Pages of older
  * versions are assumed to be gone if they were invalidated, or if the kernel has to request the
- * file's first page. */
+ * file's first page while no handle reads an older version through the page cache. */
 void page_cache_note_read(struct handle *h, off_t offset)
 {
     struct inode *inode = h->inode;

@@ -27,19 +27,19 @@ struct inode;
 struct memfile;
 struct op;
 
-/* Returns true if the name matches the mount option `scratch=`. A file that is renamed to such a
- * name becomes a scratch (temporary) file. */
+/* Returns true if the name matches the mount option `scratch=`, which selects the scratch
+ * (temporary) files. The option's patterns for names from mkstemp(3) are not counted. */
 bool scratch_is_name(const struct core *core, const char *name);
 
-/* Returns true if the name matches the mount option `scratch=` and also has the form of a lock
- * file, NAME.lock. */
+/* Returns true if the name matches the mount option `scratch=` and is the name of a lock file of
+ * git config, which is config.lock or .gitconfig.lock. */
 bool scratch_is_lock(const struct core *core, const char *name);
 
 /*
  * Returns true if renaming the file to `name` in dir looks like the backup that a program makes
  * before it saves the file. The new name must be in the same directory, and must contain the old
  * name. It must also match the mount option `scratch=` (not counting the mkstemp patterns), and
- * must not be the name of a lock file.
+ * must not be the name of a lock file of git config (scratch_is_lock).
  *
  * A rename to a name such as *.tmp could also come from a worker that claims a job. Such a rename
  * counts as a backup only in two cases: during an in-place edit, or if the process has put the new

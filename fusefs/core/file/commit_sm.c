@@ -18,9 +18,10 @@ static void set(const struct commit_event *ev, struct commit_actions *out)
     }
 }
 
-/* Starts an attempt to store the value. Appends to one file run one at a time. If several appends
- * read the value and wrote it back concurrently, all but one would fail with a version conflict,
- * and some would hardly ever succeed. */
+/* Starts an attempt to store the value. Appends to one file run one at a time, except that a failed
+ * append releases all waiting appends together. If several appends read the value and wrote it back
+ * concurrently, all but one would fail with a version conflict, and some would hardly ever
+ * succeed. */
 static void start(struct commit_sm *c, const struct commit_event *ev, struct commit_actions *out)
 {
     if (ev->is_forbidden || !ev->is_change) {

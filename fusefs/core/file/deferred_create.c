@@ -79,8 +79,9 @@ static bool is_new(const struct deferred_create *create)
 }
 
 /* Returns true if another client has created the znode first, and the file's bytes are to be
- * written into that znode. If the file has a restrictive ACL, or its own mode and owner, returns
- * false. The znode is then replaced, so that the file's own ACL protects the bytes. */
+ * written into that znode. If the file has an ACL other than the mount's default, or its own mode
+ * and owner, returns false. The znode is then replaced, so that the file's own ACL protects the
+ * bytes. */
 static bool keeps_znode(const struct deferred_create *create)
 {
     return create->znode_exists && !perms_follow_bytes(create->core, &create->acl) &&

@@ -3,16 +3,17 @@
 #define FUSEFS_CORE_FILE_DEFERRED_CREATE_H
 
 /*
- * This module turns a file that exists only in the daemon's memory (memfile.h) into a znode, with a
- * single create request that carries all of the file's bytes. The inode and its open descriptors
- * stay valid. If the file has an ACL, the znode gets that ACL.
+ * This module turns a file that exists only in the daemon's memory (memfile.h) into a znode,
+ * normally with a single create request that carries all of the file's bytes. The inode and its
+ * open descriptors stay valid. If the file has an ACL, the znode gets that ACL.
  *
  * The create request for a new file is deferred until the file is first stored, so that the znode
  * appears together with its contents. Until then, other processes on this host read the file from
  * memory. If an operation needs the znode earlier (create_barrier.h), the znode is created empty.
  * If the create fails, close(2) returns the error and the file is discarded, except that a file
  * that is open for appending survives an outage. If another client has created the name in the
- * meantime, the bytes are written to that client's znode.
+ * meantime, the bytes are normally written to that client's znode. The create fails instead if that
+ * znode is a directory, for example, or has another mode or owner.
  *
  * compat/scratch.h decides when a scratch file (a temporary file of an editor or a tool) is stored.
  * If the create of a scratch file fails, the mount logs the failure and retries. Files that are
@@ -45,7 +46,8 @@ struct deferred_creates {
 void deferred_creates_init(struct deferred_creates *all);
 
 /* Sends the create request for an in-memory file, or waits for the request that is already in
- * flight. The callback `done`, which may be NULL, receives ZOK if the znode exists afterwards. */
+ * flight. The callback `done`, which may be NULL, receives ZOK or the error with which the create
+ * has failed. */
 void deferred_create_start(struct core *core, struct inode *inode, done_fn done, void *arg);
 
 /* Marks a new file's contents as complete, so that the create request may carry them, and then

@@ -157,8 +157,9 @@ void early_reader_notify(struct core *core, struct inode *inode, struct finished
     const struct cache *cache = &core->cache;
     struct inode_local_writes *local = inode_need_local(inode);
     bool was_seen = local->read_early || local->early_stat != 0;
-    /* Only a save that changes the bytes counts. Otherwise the extra event could endlessly restart
-     * a script that rewrites the file it watches. */
+    /* The extra event after an early stat, and the delayed ATTRIB event, are raised only if the
+     * save changes the bytes. Otherwise these events could endlessly restart a script that rewrites
+     * the file it watches. */
     bool is_changed = store.changes_bytes && inode->kind == INODE_FILE;
     /* A second CLOSE_WRITE would make a watcher run its job twice, so the mount raises CLOSE_WRITE
      * (CHANGE_DATA) only if the kernel is not going to raise it. */

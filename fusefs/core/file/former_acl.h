@@ -6,8 +6,9 @@
  * This module lets a file name keep its ACL when the file is replaced. When this mount deletes or
  * renames a znode whose ACL denies something that the option acl= grants, the mount remembers that
  * ACL. The next znode that the mount creates under the same name gets the remembered ACL, or else
- * the create fails. As a result, a program that replaces a file with two calls never widens access
- * to it, whichever program it is and however long it takes.
+ * the create fails. A new file with an ACL of its own may keep that ACL instead (former_acl_apply).
+ * As a result, a program that replaces a file with two calls does not widen access to it by
+ * accident, whichever program it is and however long it takes.
  *
  * If the mount may not change the ACL, or if the ACL also grants more than the option does, the
  * remembered ACL applies only to the process that removed the file. This is because rm must remain
@@ -95,8 +96,8 @@ int former_acl_refuse(struct core *core, const char *path);
 
 /* Gives a znode that is about to be created at path the remembered ACL of the removed file with
  * that path, by replacing the grants in *acl. An empty *acl stands for the ACL from the option
- * acl=. *acl is left unchanged if it is restrictive itself and the remembered ACL would allow more.
- * Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
+ * acl=. An *acl that differs from that option's ACL is left unchanged if the remembered ACL would
+ * allow more, or could not be read. Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
 int former_acl_apply(struct core *core, const char *path, struct ACL_vector *acl);
 
 /* Builds in *out the ACL for a new znode at path, from the remembered ACL of the removed file with

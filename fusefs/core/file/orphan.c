@@ -19,8 +19,9 @@ bool orphan_needs_value(const struct inode *inode)
     return inode->kind == INODE_FILE && !inode->dead && !inode->value && inode_is_open(inode);
 }
 
-/* Returns the file's contents with the unstored changes of all its handles applied. Returns NULL if
- * memory is exhausted, or if the contents are unknown. */
+/* Returns the file's contents with the unstored changes of its handles applied in turn. A handle
+ * that holds the whole file overrides the changes of earlier handles. Returns NULL if memory is
+ * exhausted, or if the contents are unknown. */
 static struct value *compose(const struct inode *inode, struct value *last)
 {
     struct value *whole = inode->value ? inode->value : last;

@@ -5,8 +5,9 @@
 /*
  * This module decides which version of a file a reader gets when the file has changed since the
  * reader opened it or last read it. A pass is the series of reads from the start of the file to the
- * read that reaches its end. All reads of one pass see the same version. A reader that is not in a
- * pass gets the latest version, and begins a new pass with it.
+ * read that reaches its end. All reads of one pass see the same version, unless a newer version
+ * only adds bytes at the end (handle_is_continued) or the reader acquires a lock. A reader that is
+ * not in a pass gets the latest version, and begins a new pass with it.
  *
  *     open, or read at offset 0                read at or beyond the end (EOF)
  *     --------------------------> in a pass ----------------------------------> not in a pass

@@ -43,7 +43,8 @@ enum { APPEND_WRITEBACK_MS = 1000 };
  * Call this function after each write. */
 void append_writeback_note(struct handle *h);
 
-/* Returns true if any file has complete appended lines that are not stored yet. */
+/* Returns true if any file has complete appended lines that are not stored yet. Files that have
+ * been deleted, or whose writes have failed, do not count. */
 bool append_writeback_has_lines(const struct core *core);
 
 /* Stores the complete appended lines of all files now. Calls `done` once every write has succeeded
@@ -54,8 +55,9 @@ void append_writeback_flush(struct core *core, void (*done)(void *arg), void *ar
  * writes that are due until the result has arrived. */
 void writeback_timer_query(struct core *core, pid_t thread);
 
-/* Starts all remaining background writes, and emits ACTION_DRAINED once they have finished. During
- * shutdown, mount_step calls this function after each event. */
+/* Starts the remaining background writes, and emits ACTION_DRAINED once they have finished. A
+ * create that has failed before is not tried again. During shutdown, mount_step calls this function
+ * after each event. */
 void writeback_timer_drain(struct core *core);
 
 #endif

@@ -3,10 +3,11 @@
 #define FUSEFS_CORE_READ_BACKGROUND_H
 
 /*
- * Limits the number of background requests, which are the requests that no program waits for. New
+ * Limits the number of background requests, which are the requests that no program waits for. Most
  * background work starts only while fewer than `window` such requests are in flight. Until then it
- * is queued by priority, and starts as replies arrive. A program's requests are never held back, so
- * at the server they wait behind at most `window` background requests.
+ * is queued by priority, and starts as replies arrive. Some reads bypass this limit, such as the
+ * rereads after this mount's own writes. A program's requests are never held back, so at the server
+ * they usually wait behind no more than about `window` background requests.
  *
  *      watch event, new name --> room? --yes--> read
  *                                  | no           ^
@@ -66,8 +67,9 @@ void background_defer(struct core *core, struct inode *inode, enum background_pr
 void background_cancel(struct core *core, struct inode *inode);
 
 /* Calls fn as soon as the limit on background requests allows `requests` more of them, or no
- * background request is in flight. fn may be called before this function returns. At shutdown, fn
- * is called with is_due set to false. */
+ * background request is in flight. The call also waits for a connection, and for queued work of the
+ * same or a higher priority. fn may be called before this function returns. At shutdown, fn is
+ * called with is_due set to false. */
 void background_submit(struct core *core, enum background_priority priority, unsigned requests,
                        zkc_after_fn fn, void *arg);
 
@@ -76,8 +78,8 @@ void background_submit(struct core *core, enum background_priority priority, uns
 bool background_is_urgent(const struct inode *inode);
 
 /* Calls done once all inodes that are now queued as BACKGROUND_URGENT have been read, and any scan
- * of the cache after a new session has finished. done may be called before this function
- * returns. */
+ * of the cache after a new session has finished. done may be called before this function returns.
+ * An outage or a shutdown can end the wait early; see background_release_waiters. */
 void background_after_urgent(struct core *core, done_fn done, void *arg);
 
 /* Returns the number of queued inodes and jobs, plus 1 while the cache is being scanned after a new

@@ -4,13 +4,14 @@
 
 /*
  * Reads znodes into the cache and sets watches on them, for an operation that waits for the result.
- * All requests of one call are sent together, and their replies update the cache (fetch_read.h).
- * The reads that follow a watch event are in refetch.h.
+ * The requests of one call are sent together where possible, and their replies update the cache
+ * (fetch_read.h). The reads that follow a watch event are in refetch.h.
  *
- * The callback `done`, which may be NULL, receives ZOK or the result code of the failed read. If
- * nothing has to be read, it is called before the function returns. The caller must hold a
- * reference to the inode until done is called. A reply may replace the inode, so the caller must
- * afterwards look up the current inode by its path.
+ * The callback `done`, which may be NULL, receives ZOK or the result code of a failed read. Not
+ * every failure is passed on: fetch_node and fetch_value report only a failed read of the data, and
+ * fetch_attributes reports no failed read. If nothing has to be read, `done` is called before the
+ * function returns. The caller must hold a reference to the inode until done is called. A reply may
+ * replace the inode, so the caller must afterwards look up the current inode by its path.
  */
 #include <stdbool.h>
 #include <stddef.h>

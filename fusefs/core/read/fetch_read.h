@@ -43,7 +43,7 @@ struct fetch_read {
     /* If a different inode had taken over this path when the reply arrived, this is the node id of
      * that inode. Otherwise it is 0. */
     uint64_t successor;
-    struct fetch_batch *batch; /* NULL for a background read, which is retried if it fails */
+    struct fetch_batch *batch; /* NULL for a background read, which is retried if it is refused */
     bool decides;              /* if this read fails, its error becomes the batch's result */
     bool arms;                 /* after listing the directory, read and watch each child too */
     bool is_alone;             /* the reply must not trigger follow-up reads */
@@ -104,7 +104,7 @@ void fetch_look(struct core *core, struct inode *inode, bool wants_stat, struct 
 /* ---- fetch.c --------------------------------------------------------------------------------- */
 
 /* Continues fetch_arm once the directory's listing is known. Sets a recursive watch first if the
- * directory is large, and then reads the children. */
+ * directory should get one (tree_watch_first), and then reads the children. */
 void fetch_below(struct core *core, struct inode *dir, struct fetch_batch *arming);
 /* Reads the missing attributes of each child of the directory, and sets a watch on each child. The
  * children are skipped if there are too many to watch individually (fetch_is_partial). */

@@ -3,10 +3,10 @@
 #define FUSEFS_CORE_READ_QUIET_H
 
 /*
- * Implements quiet directories, which are directories with the attribute user.zk.quiet. When a file
- * in such a directory changes, the mount reads it and raises an inotify event only if the file is
- * open, or was opened since its last MODIFY event. Otherwise the mount only invalidates the
- * kernel's attributes, and the file has no data watch until it is next used. So a watcher that
+ * Implements quiet directories, which are directories with the attribute user.zk.quiet. When a
+ * regular file in such a directory changes, the mount reads it and raises an inotify event only if
+ * the file is open, or was opened since its last MODIFY event. Otherwise the mount only invalidates
+ * the kernel's attributes, and the file has no data watch until it is next used. So a watcher that
  * opens a file after each event misses nothing, and the other files cost no requests.
  *
  * A descriptor that is waiting in flock(2) does not count as open. Otherwise each waiter would read

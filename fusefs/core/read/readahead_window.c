@@ -148,7 +148,7 @@ struct read {
 
 /* Records that one read of a read-ahead stream has completed. When no read is left in flight, calls
  * readahead_fill again, because the replies may have revealed the entries of a directory or the
- * size of a value. */
+ * size of a value. DEPTH_MAX limits the number of these repeated calls. */
 static void end_request(struct readahead_stream *s)
 {
     if (--s->in_flight == 0 && s->end[0] && s->run.refills++ < DEPTH_MAX) {
@@ -245,8 +245,9 @@ static bool take(struct fill *f, size_t bytes)
     return fits;
 }
 
-/* Starts reading one part of the inode, such as its attributes or its value. Each part is requested
- * at most once per read-ahead run, even if the read fails. */
+/* Starts reading one part of the inode, such as its attributes or its value. A read-ahead run does
+ * not request the same part again, even if the read fails, unless the inode has been unpinned or
+ * read by another run in between. */
 static void request(struct fill *f, struct inode *inode, enum part part)
 {
     /* The structure that need_state allocates does not leak. Either it is already in use, or

@@ -26,7 +26,8 @@ struct recheck {
     struct inode *last;
 };
 
-/* Starts the periodic checks, which continue until the session is closed. */
+/* Starts the periodic checks, which continue until the session is closed. Does nothing if the
+ * option recheck_time is 0. */
 void recheck_start(struct core *core);
 
 #endif

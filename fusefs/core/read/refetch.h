@@ -5,7 +5,7 @@
 /*
  * Rereads znodes that have changed, or may have changed: a watch has fired, a new name has
  * appeared, or a session has ended and lost its watches. These reads have no deadline, and no
- * program waits for them. Their number is limited by background.h.
+ * program waits for them. Most of them are subject to the limit in background.h.
  *
  * A write by this mount triggers the znode's watch too, but the write's reply already says what has
  * changed. So the znode is reread only to set the watch again. That read is postponed while more
@@ -15,8 +15,9 @@
  *      reply received:     refetch_note_own; the znode is read at the end of mount_step
  *      rapid writes:       the znode is read after a pause, or earlier if a program needs it
  *
- * The reread is a getData, even for data that the mount has just written. An exists request would
- * leave a watch on the server forever if the znode had been deleted in the meantime.
+ * If refresh_plan_wants_value returns true, the reread is a getData, even for data that the mount
+ * has just written. Otherwise the reread is an exists request. If the znode has been deleted in the
+ * meantime, that request leaves a watch on the server, which the mount must then remove.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -104,7 +105,8 @@ void refetch_note_unarmed(struct core *core, struct inode *dir);
 bool refetch_is_to_arm(const struct inode *dir);
 
 /* Sends the reads that refetch_note_own and refetch_note_unread have scheduled, except those that
- * are delayed because of rapid changes. Call this at the end of each mount_step. */
+ * are delayed because of rapid changes. While the mount is disconnected, the reads stay scheduled.
+ * Call this at the end of each mount_step. */
 void refetch_own(struct core *core);
 /* Sends all scheduled reads at once, including those that are delayed because of rapid changes.
  * Replies arrive in order, so remote changes to those znodes are known before the reply to the

@@ -6,8 +6,8 @@
  * Replaces the watches on the files of a large directory with one recursive watch (zkc_watch_tree),
  * so that the servers keep fewer watches. The directory also keeps its child watch (child_watch.h).
  * The recursive watch reports everything that the individual watches would, and also covers a
- * directory that has too many files to watch individually. A directory with subdirectories gets no
- * recursive watch, because the watch would report every change below them.
+ * directory that has too many files to watch individually. A directory that is known to have
+ * subdirectories gets no recursive watch, because the watch would report every change below them.
  *
  * When the mount starts to watch all children of a large directory (fetch_arm), it sets the
  * recursive watch first, so that the files need no watches of their own:
@@ -64,11 +64,12 @@ void tree_watch_check(struct core *core, struct inode *dir);
 void tree_watch_end(struct core *core, struct inode *dir);
 
 /* Sets a recursive watch on a directory whose children are already watched, if the directory has
- * become large. */
+ * become large. Does nothing if the directory should not get such a watch, for example because it
+ * has subdirectories. */
 void tree_watch_later(struct core *core, struct inode *dir);
 
-/* Restores the recursive watches of all large directories on a new connection, which starts without
- * them. */
+/* Restores the recursive watches on a new connection, which starts without them. This applies to
+ * each large directory that is still watched and should still have such a watch. */
 void tree_watch_on_connected(struct core *core);
 
 #endif

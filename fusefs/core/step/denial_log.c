@@ -33,8 +33,9 @@ static const char *name_perm(int perm)
     return perm == ZOO_PERM_DELETE ? "delete" : "admin";
 }
 
-/* Prints the identities with which the mount logs in, without passwords. For a scheme other than
- * digest it prints only the scheme's name, because the whole credential may be secret. */
+/* Prints the identities with which the mount logs in, without passwords. For configured credentials
+ * of a scheme other than digest or sasl, it prints only the scheme's name, because the whole
+ * credential may be secret. */
 static void print_logins(const struct core *core, struct buf *out)
 {
     const struct auth_list *auths = &core->options->security.auths;

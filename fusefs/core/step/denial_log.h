@@ -47,7 +47,9 @@ struct denial_log {
 };
 
 /* Logs that the ACL of the znode at path denies perm, which is a ZOO_PERM_ bit. Nothing is logged
- * if the same denial was logged before, or if a limit on these messages has been reached. */
+ * if the same denial was logged before, or if a limit on these messages has been reached. After
+ * DENIALS_MAX denials, and an hour after the first of them, the earlier denials are forgotten and
+ * can be logged again. */
 void denial_log_note(struct core *core, const char *path, int perm);
 /* Logs a denial if the server has refused the request with NOAUTH. Also logs two configuration
  * errors: an ACL in the option `acl=` that the servers reject, and a chroot that does not exist. */

@@ -5,7 +5,8 @@
 /*
  * Issues ZooKeeper requests from inside a call of mount_step. Each function queues one request, and
  * corresponds to the matching function in client/zkc/zkc.h. The callback `done`, which may be NULL,
- * receives the reply in a later call of mount_step. Requests are sent and completed in order.
+ * receives the reply in a later call of mount_step. Requests are sent and completed in order,
+ * except for timers and for refused reads that are sent again (zk_request_retry).
  *
  * During a rapid series of writes, background reads (ZKC_PATIENT | ZKC_MANY) are held back for up
  * to 50 ms and are sent with the next request. Each write triggers a watch that must be renewed,

@@ -37,8 +37,8 @@ struct inode_directory {
     /* True if the mount must start watching each entry of this directory at the first lookup inside
      * the directory. */
     bool arms_on_lookup;
-    /* The number of lookups of this directory that did not make the mount watch its entries; see
-     * ops_lookup.c. */
+    /* The number of lookups of this directory that did not make the mount watch its entries.
+     * Lookups are not counted while the directory has a recent `summary`. See ops_lookup.c. */
     unsigned unarmed_lookups;
     unsigned subdirs;        /* the number of live children that are directories */
     unsigned memfiles;       /* the number of live children that are in-memory files */
@@ -53,8 +53,8 @@ struct inode_directory {
     unsigned pending_deletes; /* the number of entries with a queued inotify DELETE; see attr.c */
     int64_t listed_ms;        /* monotonic time of the last listing, or 0 if never listed */
     int64_t listed_pzxid;     /* the zxid of the last change that the listing includes */
-    /* The monotonic time at which another client changed the directory's mode, or 0 if none has;
-     * see file/access.h. */
+    /* The monotonic time at which the mount last learned that another client had changed the
+     * directory's mode or owner, or 0 if that has not happened; see file/access.h. */
     int64_t mode_changed_us;
     struct listing_delta *delta; /* owned; changes since the last listing, or NULL if unknown */
     struct dir_summary summary;

@@ -95,7 +95,7 @@ struct refresh_plan refresh_plan_after_own_change(const struct inode *inode)
  * only once and does not name the changed entry, so each change costs a full listing. The first
  * change is read at once, but further listings are spaced out in three cases:
  *
- * A large, busy directory is listed at most a few times a second.
+ * A large directory gets a pause that grows with its number of entries (RELIST_NAMES_PER_MS).
  *
  * A directory whose changes come from taking and releasing its lock gets the longest pause, because
  * only the clients in the lock's queue need to see each change.

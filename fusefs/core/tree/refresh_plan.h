@@ -15,8 +15,9 @@
 #include "fusefs/core/tree/inode.h"
 
 /* A znode's value of up to this size is fetched before any program reads it. The value is fetched
- * when the file is first accessed. It is fetched again after each change, because programs are
- * likely to read the file when they get the inotify event. */
+ * when the file is first accessed. While the kernel knows the file, the value is normally fetched
+ * again after a change, because programs are likely to read the file when they get the inotify
+ * event. */
 enum { REFRESH_EAGER_BYTES = 65536 };
 
 /* Changes made through this mount that are less than this many milliseconds apart count as one

@@ -7,9 +7,9 @@
  * program has set, the time at which its ACL or name changed, and the time at which an entry of a
  * directory was last created or deleted.
  *
- * Only this mount knows these times, and it keeps them in memory. They outlive the inode, so that a
- * directory's mtime never goes backwards, and a time that a program has set is shown until the file
- * changes.
+ * Only this mount knows these times, and it keeps them in memory. They outlive the inode, for up to
+ * TIMES_KEPT_MAX znodes, so that a directory's mtime does not go backwards, and a time that a
+ * program has set is shown until the file changes.
  *
  *      inode.times         holds them while the kernel or an operation references the inode
  *      inode_table.times   holds them afterwards, keyed by the znode's inode number, until the
@@ -70,8 +70,9 @@ struct times {
 /* Assigns st_ino to an inode whose Stat is known, and gives the inode any times that were kept for
  * its znode. */
 void times_attach(struct inode_table *t, struct inode *inode);
-/* Keeps the times of an inode that is about to be freed, if they cannot be derived from its
- * znode. */
+/* Keeps the times of an inode that is about to be freed, if they cannot be derived from its znode.
+ * The times are dropped if the inode is dead, if its Stat is unknown, or if TIMES_KEPT_MAX has been
+ * reached. */
 void times_detach(struct inode_table *t, struct inode *inode);
 void times_fini(struct inode_table *t);
 
@@ -102,7 +103,8 @@ void times_attr_changed(struct inode *inode, int64_t now_ms);
 /* Stops showing the atime and mtime that a program has set, because the file's data has changed. */
 void times_data_changed(struct inode *inode);
 /* Preserves the inode's atime and mtime when the inode moves to another znode with the same data,
- * as in a rename. */
+ * as in a rename. A file that existed only in memory until just now takes the times of its new
+ * znode instead, unless a program has set its times. */
 void times_keep_shown(struct inode *inode, int64_t now_ms);
 
 /* Sets the atime and mtime that the inode shows until it next changes. A NULL argument leaves that

@@ -54,7 +54,7 @@ enum watch_below {
 struct watch_totals {
     unsigned session; /* the number of new sessions so far, each of which begins without watches */
     size_t data;      /* the number of znodes with a data watch */
-    size_t children;  /* the number of znodes with a child watch */
+    size_t children;  /* the number of znodes with a child watch, not counting stray watches */
 };
 
 struct watch_state {
