@@ -451,10 +451,11 @@ static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
     return core->now.ms < c->wait_until_ms && core->phase == CORE_SERVING && c->may_wait(c->arg);
 }
 
-/* Handles the reply to the exists request that checks whether the name is taken. If the name
- * belongs to an ephemeral znode of this session that no open file uses, deletes that znode. It is
- * left over from an earlier attempt, or from a descriptor that was just closed. Reusing the znode
- * would be unsafe, because a request to delete it may already be in flight. */
+/* Handles the reply to the exists request that checks whether the name is taken. If the create is
+ * for an ephemeral znode, and the name belongs to an ephemeral znode of this session that no open
+ * file uses, deletes that znode. It is left over from an earlier attempt, or from a descriptor that
+ * was just closed. Reusing the znode would be unsafe, because a request to delete it may already be
+ * in flight. */
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;

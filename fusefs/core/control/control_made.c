@@ -214,8 +214,9 @@ static void control_deferred_add(struct handle *h, const struct request *open)
  * arrive as two requests, and become two setData calls. */
 enum { WRITE_BYTES_MAX = 255 * 4096 };
 
-/* Returns the errno with which every use of the descriptor fails, or 0 if the descriptor is
- * usable. */
+/* Returns the errno with which a read of the descriptor fails, or 0 if the descriptor is usable. A
+ * write fails with the same errno, unless the file is in .zk/service and its znode is to be
+ * recreated. */
 static int handle_errno(const struct handle *h)
 {
     return h->draft.error ? h->draft.error : handle_is_lost(h) ? ESTALE : 0;
@@ -258,9 +259,9 @@ static void write_end(struct made_write *w, int err)
 static void write_set(struct made_write *w);
 
 /* Returns true if files in .zk/service can be opened and written now, while their znodes are
- * created later. That is the case when the mount has a disk cache and is disconnected. It applies
- * from the first moment of an outage, even before reads are served from the disk cache, so that a
- * program can register at any time. */
+ * created later. That is the case when the mount has a disk cache and is disconnected, unless it is
+ * read-only or shutting down. It applies from the first moment of an outage, even before reads are
+ * served from the disk cache, so that a program can register at any time. */
 static bool defers_services(const struct core *core)
 {
     return core->options->cache_dir && !core->session.is_connected && !core->is_read_only &&

@@ -14,11 +14,12 @@
  *      D/.zk/container/NAME                container D/NAME, with null data
  *      D/.zk/ttl/SECONDS/NAME              D/NAME, deleted after SECONDS without a change
  *
- * The znode is always a new one, so the call fails with EEXIST if the name is taken. A sequential
- * znode, or the znode of a file in .zk/service, may be created a moment after the open, together
- * with its first bytes (struct control_deferred). Each write(2) replaces the znode's value with one
- * setData, regardless of the file offset. Reading the file returns the name of the created znode,
- * followed by a newline.
+ * The znode is always a new one, so the call fails with EEXIST if the name is taken. For a file in
+ * .zk/service, the mount may first wait for another session's znode of that name to expire. A
+ * sequential znode, or the znode of a file in .zk/service, may be created a moment after the open,
+ * together with its first bytes (struct control_deferred). Each write(2) replaces the znode's value
+ * with one setData, regardless of the file offset. Reading the file returns the name of the created
+ * znode, followed by a newline.
  *
  * An ephemeral znode is deleted when the last descriptor is closed, even if that happens because
  * the process exits or is killed. A duplicate, a child's copy and a descriptor that was opened

@@ -59,8 +59,8 @@ static struct update_node *get_node(struct update_plan *plan, struct update_node
     return node;
 }
 
-/* Rejects a name that is too long or that the mount reserves, because the mount would not show a
- * znode with such a name. */
+/* Rejects a name that is too long, or that the mount reserves for the control directory, for the
+ * option dir_data= or for a lock queue. */
 static struct update_fault check_name(const struct core *core, const char *name)
 {
     const struct fusefs_options *o = core->options;
@@ -114,9 +114,9 @@ struct update_fault update_plan_init(struct update_plan *plan, struct core *core
     }
     for (size_t i = 0; i < plan->list.count && !fault.err; i++) {
         fault = add_nodes(plan, &plan->list.items[i], &plan->targets[i]);
-        /* Reject the update early if it involves so many znodes that it cannot fit into one
-         * request. Each node adds at least one path to the multi request, unless the node is a
-         * missing directory. */
+        /* Reject the update early if it involves so many znodes that it is unlikely to fit into one
+         * request. This is only an estimate, because a directory on a path does not always add an
+         * operation to the multi request. */
         if (!fault.err && plan->by_path.count > (size_t)core->options->max_data / 16) {
             fault = fault_of(EFBIG, "the list does not fit one request of max_data bytes");
         }
@@ -267,10 +267,10 @@ static struct zkc_step step_of(const struct update_item *item, const struct upda
                               .version = item->mzxid == UPDATE_ANY_MZXID ? -1 : node->version };
 }
 
-/* Adds a setData to the multi request for each existing ancestor of the node that has no data. This
- * changes the ancestor's mzxid, so that a reader of that directory can notice the transaction. Each
- * setData checks the version, so that it cannot erase data that another client has just stored in
- * the directory. */
+/* Adds a setData to the multi request for each existing ancestor of the node that has no data, up
+ * to plan->dir, unless the ancestor has is_touched set. The setData changes the ancestor's mzxid,
+ * so that a reader of that directory can notice the transaction. Each setData checks the version,
+ * so that it cannot erase data that another client has just stored in the directory. */
 static void touch_parents(struct update_plan *plan, const struct update_item *item,
                           const struct update_node *node)
 {

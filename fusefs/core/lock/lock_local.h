@@ -19,11 +19,13 @@ struct lock;
 bool lock_local_has_rival(const struct lock *l);
 
 /* Returns this mount's exclusive lock whose queue entries immediately precede the entries of l, or
- * NULL. */
+ * NULL. The result is also NULL if that lock has the same owner as l or is leaving the queue, or if
+ * l is an upgrade. */
 const struct lock *lock_local_predecessor(const struct lock *l);
 
 /* Call this when l deletes its queue entries. If l was held exclusively and a waiter of this mount
- * directly follows it, marks that waiter as first in the queue. */
+ * directly follows it, marks that waiter as first in the queue. The waiter must already be watching
+ * l's last entry, and l's owner must have no other lock in the queue. */
 void lock_local_hand_over(const struct lock *l);
 
 #endif

@@ -12,9 +12,13 @@
  * because its child has taken a lock. The reads look the same in both cases, so the kind of lock
  * decides.
  *
- * After LOCKER_LOCK, a read always gets the latest version. After LOCKER_CLAIM or LOCKER_OPENER, a
- * read that follows a seek gets the latest version too. A sequential read gets it only if the bytes
- * before the offset are unchanged, and otherwise stays on the old version.
+ * After LOCKER_LOCK, even a sequential read gets the latest version. After LOCKER_CLAIM or
+ * LOCKER_OPENER, a read that follows a seek gets the latest version too. A sequential read gets it
+ * only if the bytes before the offset are unchanged, and otherwise stays on the old version. For a
+ * reader that uses the page cache, LOCKER_CLAIM counts as LOCKER_LOCK.
+ *
+ * No lock switches a handle that has unstored changes. Locks also count for less if the reading
+ * thread is unknown (see last_lock_for).
  *
  * A thread is remembered at least until it exits.
  */

@@ -50,8 +50,9 @@ void queue_reaper_delete(struct core *core, const char *queue)
     zk_request_get(core, queue, 0, on_queue_read, visit_new(core, queue));
 }
 
-/* Tries to delete up to SEARCH_QUEUES_MAX lock queues from a directory listing. Each search starts
- * at a different name, so that queues that are in use cannot exhaust the limit every time. */
+/* Tries to delete up to SEARCH_QUEUES_MAX lock queues from a directory listing. The current time
+ * selects the name at which a search starts, so that queues that are in use cannot exhaust the
+ * limit every time. */
 static void on_listed(void *arg, const struct zkc_result *result)
 {
     struct visit *v = arg;

@@ -6,7 +6,8 @@
  * Deletes the empty queue znodes that file locks leave behind. Normally the last lock in a queue
  * deletes the queue. If that lock's host has crashed, the server deletes the queue, which is a
  * container znode. ZooKeeper 3.4 has no containers. With that version, the mount searches a queue's
- * directory for other empty queues when a lock ends, at most once a minute.
+ * directory for other empty queues when a lock ends, normally at most once a minute for each
+ * directory.
  */
 #include <stdint.h>
 
@@ -25,9 +26,9 @@ struct queue_reaper {
 
 /* Deletes the lock queue at this path if it is empty and was created by a zkfs mount. */
 void queue_reaper_delete(struct core *core, const char *queue);
-/* Deletes the empty lock queues in the directory that contains `queue`. This is done only if the
- * mount has connected to a ZooKeeper 3.4 server, because later versions delete empty queues
- * themselves. */
+/* Deletes a limited number of empty lock queues in the directory that contains `queue`, unless that
+ * directory was searched recently. This is done only if the mount has connected to a ZooKeeper 3.4
+ * server, because later versions delete empty queues themselves. */
 void queue_reaper_search(struct core *core, const char *queue);
 
 #endif

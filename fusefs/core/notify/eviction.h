@@ -7,11 +7,11 @@
  * two watches per znode on the servers. Only the kernel knows which dentries are in use, and it
  * keeps unused dentries until memory is short.
  *
- * Eviction therefore runs in rounds, one per idle_time=. A round makes the kernel drop every dentry
- * that is not pinned by an open file, an inotify watch, a working directory or a mount. This module
- * keeps the inodes of those dentries for one more round, during which a lookup needs no ZooKeeper
- * request. An inode that has not been looked up by then is freed, and unwatch.h removes its
- * watches.
+ * Eviction therefore runs in rounds, one per idle_time=. Unless the cache is small and has nothing
+ * to evict, a round makes the kernel drop every dentry that is not pinned by an open file, an
+ * inotify watch, a working directory or a mount. This module keeps the inodes of those dentries for
+ * one more round, during which a lookup needs no ZooKeeper request. An inode that has not been
+ * looked up by then is freed, and unwatch.h removes its watches.
  *
  * While the cache has at most EVICTION_KNOWN_MAX znodes, only those that change often without being
  * used are evicted (refetch_is_busy). A larger cache keeps up to EVICTION_KNOWN_MAX of the most

@@ -19,9 +19,10 @@ static bool needs_pages(const struct handle *h)
            page_cache_may_revert(h);
 }
 
-/* Returns true if readers of the file get the value that is stored in ZooKeeper. Otherwise they get
- * bytes that exist only in memory, and the kernel already knows the size from the writes of those
- * bytes. */
+/* Returns true if the inode is a data file whose readers get the value that is stored in ZooKeeper.
+ * Returns false if they get bytes that exist only in memory, because the kernel already knows the
+ * size from the writes of those bytes. Also returns false if a handle may still need the kernel's
+ * cached pages (needs_pages). */
 static bool shows_value(const struct inode *inode)
 {
     if (inode->kind != INODE_FILE && inode->kind != INODE_CONTROL_DATA) {

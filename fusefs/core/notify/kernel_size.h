@@ -23,8 +23,9 @@
 struct core;
 struct inode;
 
-/* Returns true if the file size that the kernel has cached may be wrong. An open for reading must
- * then call invalidation_first with STALE_SIZE, and wait until that invalidation has been sent. */
+/* Returns true if the file size that the kernel has cached may be wrong, and the mount is able to
+ * correct it. An open for reading must then call invalidation_first with STALE_SIZE, and wait until
+ * that invalidation has been sent. */
 bool kernel_size_is_unsafe(const struct core *core, struct inode *inode);
 
 /* Returns true if the file size that the kernel has cached should be increased as soon as another

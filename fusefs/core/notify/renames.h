@@ -65,14 +65,16 @@ int64_t renames_wait_ms(const struct core *core, const struct rename_end *e);
  * (backups.h). */
 bool renames_await_backup(struct core *core, struct rename_end *e);
 
-/* Returns true if the inode is a persistent regular file, which a mount can rename. */
+/* Returns true if the inode is a persistent znode that is not a directory, and whose Stat is known.
+ * A mount can rename such a file. Symbolic links and special files count too. */
 bool renames_is_plain_file(const struct inode *inode);
 /* Returns true if the two files have the same bytes. Unless both values are cached, it compares
  * only their lengths. */
 bool renames_has_same_bytes(const struct inode *a, const struct inode *b);
 
-/* Returns true if the file got its current contents by a rename, even if the source of the rename
- * is unknown. */
+/* Returns true if the file seems to have got its current contents by a rename onto its existing
+ * znode, even if the source of the rename is unknown. The evidence is that one transaction has both
+ * written the file and made the latest known deletion in the file's directory. */
 bool renames_is_moved_in(const struct inode *inode);
 
 #endif

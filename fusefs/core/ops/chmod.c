@@ -9,9 +9,10 @@
  *
  * A setACL triggers no watch, so the notification is a second write. That write triggers the watch
  * that other clients are least likely to have set. For a file this is the child watch, so the
- * file's version and mtime do not change. For a directory it is the data watch. If no server is
- * available, the system call returns, and the mount retries the second write until a server is
- * back.
+ * file's version and mtime do not change. For a directory it is the data watch, which the mount
+ * triggers by rewriting the znode's value. The mount also rewrites the value of a file that is
+ * ephemeral, or whose ACL forbids creating or deleting a child. If no server is available, the
+ * system call returns, and the mount retries the second write until a server is back.
  */
 #include <errno.h>
 #include <fcntl.h>

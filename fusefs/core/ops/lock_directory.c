@@ -53,8 +53,9 @@ static void end_unlock(void *arg)
     free(u);
 }
 
-/* Stores all buffered appends before a directory is removed. Releasing a lock requires this, and a
- * program may be using any directory as a lock. */
+/* Stores the complete appended lines of all files before a directory is removed. Releasing a lock
+ * requires this, and a program may be using any directory as a lock. The lines are not stored if no
+ * server is connected, or if storing the locked file has failed. */
 static void store_lines(struct unlock *u)
 {
     if (u->r->core->session.is_connected && u->rc == ZOK) {

@@ -17,8 +17,9 @@ bool lock_directory_guards_open_file(const struct core *core, const char *path);
 
 /* Stores the data that must reach ZooKeeper before an rmdir, because removing a directory may
  * release a lock. If the directory is NAME.lock, the caller's changes to the file NAME are stored.
- * All buffered appends are stored too. The callback `done` receives the result of storing NAME. The
- * request and the path must stay valid until `done` is called. */
+ * Unless that fails or no server is connected, the complete appended lines of all files are stored
+ * too. The callback `done` receives the result of storing NAME. The request and the path must stay
+ * valid until `done` is called. */
 void lock_directory_store_first(struct request *r, const char *path, done_fn done, void *arg);
 
 /* Makes sure that a lock's znode is deleted after the outcome of the first delete was lost. It

@@ -22,8 +22,8 @@
 
 /* ---- locks ----------------------------------------------------------------------------------- */
 
-/* Returns the lock that the caller holds on the file. If there is none, it replies with an error
- * and returns NULL. */
+/* Returns the lock that the caller holds on the file, or else this mount's newest granted lock on
+ * the file. If there is no granted lock, it replies with an error and returns NULL. */
 static struct lock *find_lock(struct request *r, const struct op *op)
 {
     struct inode *inode = ops_find(r, op->ino, 0);

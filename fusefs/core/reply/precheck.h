@@ -12,8 +12,8 @@
 struct core;
 struct inode;
 
-/* Returns EHOSTDOWN if the mount has the option offline=error and has lost contact with the
- * servers. Otherwise returns 0. */
+/* Returns EHOSTDOWN if the mount has the option offline=error and its session is offline or
+ * uncertain (is_offline, is_uncertain). A brief disconnection is neither. Otherwise returns 0. */
 int precheck_read(const struct core *core);
 
 /* Returns 0 if stat or listxattr may proceed, or else the errno of precheck_read. The root and the

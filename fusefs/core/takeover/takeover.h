@@ -70,8 +70,9 @@ void takeover_save(struct core *core, struct record_log *log, bool is_whole);
 bool takeover_restore(struct core *core, const uint8_t *log, size_t len);
 
 /* Prepares for a planned exit of the daemon. Cancels the ZooKeeper writes that still wait for a
- * connection, so that the next daemon can run their FUSE requests from the start. During an outage,
- * the cached values are saved too, because the next daemon could not read them again. */
+ * connection, so that the next daemon can run their FUSE requests from the start. A write is
+ * cancelled only if it is the only write of its FUSE request. During an outage, the cached values
+ * are saved too, because the next daemon could not read them again. */
 void takeover_leave(struct core *core);
 /* Returns true if a FUSE request still waits for a write of the kind that takeover_leave tries to
  * cancel. */
