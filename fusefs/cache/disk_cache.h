@@ -34,7 +34,7 @@ struct disk_cache_options {
     /* The interval at which a batch of cached znodes is rechecked. If it is 0, only one znode a
      * minute is rechecked. */
     int recheck_time_ms;
-    bool is_successor;   /* this daemon takes over a running mount from an earlier daemon */
+    bool is_successor; /* this daemon takes over a running mount from an earlier daemon */
     const char *mountpoint;
     const char *hosts;
     const struct security *security;
