@@ -26,7 +26,8 @@ enum {
 /* Do not renumber these values. They are stored in the state that a mount's daemon hands over to
  * the next daemon, which may belong to another release. */
 enum metadata_state {
-    METADATA_UNKNOWN, /* the ACL has not been read yet, or the session may not read it */
+    /* The ACL has not been read yet, the session may not read it, or the option posix is off. */
+    METADATA_UNKNOWN,
     METADATA_NONE,
     METADATA_VALID,
     METADATA_INVALID, /* the entry is malformed, or has a later format version */

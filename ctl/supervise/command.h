@@ -93,10 +93,12 @@ int command_start(struct command *c, const struct command_job *job);
  * the caller must then call command_finish. */
 bool command_step(struct command *c);
 
-/* Forwards a signal that zkfsctl has received to the command. SIGNALS_SUSPEND_KEY may suspend the
- * caller. */
+/* Handles a signal that zkfsctl has received, usually by forwarding it to the command.
+ * SIGNALS_TERMINAL_NEEDED is never forwarded, and only SIGTERM and SIGINT are forwarded after the
+ * command has exited. SIGNALS_SUSPEND_KEY may suspend the caller, and is not forwarded to a
+ * COMMAND_HOLDER. */
 void command_signal(struct command *c, int number);
-/* Forwards all pending signals from signals_take to the command. */
+/* Calls command_signal for each pending signal from signals_take. */
 void command_pass_signals(struct command *c);
 
 /* Waits like signals_poll for at most 6 descriptors, but returns early when the next call of

@@ -23,8 +23,8 @@
 #define MODULE "cache"
 
 enum {
-    /* The pause between two updates of the cache, which limits them to one database transaction a
-     * second. */
+    /* The pause between two regular updates of the cache. The final update does not wait for it,
+     * nor do deletions and ACL changes that are stored separately (see withdraw). */
     PASS_PAUSE_MS = 1000,
     /* If the option recheck_time= is 0 and nothing changes, the cache is still updated at this
      * interval. */

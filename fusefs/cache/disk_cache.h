@@ -68,8 +68,9 @@ int disk_cache_new(const struct disk_cache_options *options, struct zkc *zkc,
                    const struct disk_cache_callbacks *callbacks, struct disk_cache **out);
 /* Starts the cache's thread. Returns 0 or -errno. */
 int disk_cache_start(struct disk_cache *c);
-/* Stores the pending changes and stops the cache's thread. If reading the changes takes longer than
- * timeout_ms, stores only the deletions and ACL changes. Call this before zkc_stop. */
+/* Stores the pending changes and stops the cache's thread. If the changes cannot be read, or
+ * reading them takes longer than timeout_ms, stores only the deletions and ACL changes. Call this
+ * before zkc_stop. */
 void disk_cache_stop(struct disk_cache *c, int timeout_ms);
 /* Frees the cache. Call this after zkc_stop. */
 void disk_cache_free(struct disk_cache *c);

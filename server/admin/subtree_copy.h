@@ -31,8 +31,8 @@ void subtree_copy_free(struct subtree_copy *copy);
 void subtree_copy_take(struct subtree_copy *copy, const struct data_tree *tree,
                        const struct znode *root, struct acl_rules rules, struct vec ids);
 
-/* Appends the copied subtree to out, in the export format. Returns the number of znodes whose ACL
- * the export cannot reproduce exactly. */
+/* Appends the copied subtree to out, in the export format. Returns the number of readable znodes
+ * whose ACL the export cannot reproduce exactly. */
 int32_t subtree_copy_print(const struct subtree_copy *copy, struct slice root, struct buf *out);
 
 #endif

@@ -17,8 +17,8 @@
 #include "server/store/txnlog_reader.h"
 #include "server/store/volume.h"
 
-/* Opens a file. If the file is newly created, it gets the same owner as its directory, so that the
- * server can read and replace the file even if root has run this command. */
+/* Opens a file. If root creates or overwrites the file, it gets the same owner as its directory, so
+ * that the server can still read and replace it. */
 static int open_for_owner(void *ctx, const char *path, enum fs_mode mode)
 {
     int fd = fsops_posix.open(ctx, path, mode);

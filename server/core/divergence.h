@@ -68,9 +68,9 @@ struct divergence_point divergence_point_at(const struct data_tree *t, int64_t z
 struct divergence divergence_begin(const struct divergence *old, enum divergence_stage stage,
                                    int64_t sid, struct divergence_point point);
 
-/* Returns true if `restore` or `force-members` has run and the server has had no leader since. In
- * that case an operator has chosen this history, so serving alone is not recorded as a divergence
- * of histories. */
+/* Returns true if `restore` or `force-members` has set the accepted epoch, and the server has
+ * neither entered that epoch nor accepted another since. In that case an operator has chosen this
+ * history, so serving alone is not recorded as a divergence of histories. */
 static inline bool divergence_is_commanded(int64_t accepted_epoch, int64_t current_epoch,
                                            int64_t restored_epoch)
 {

@@ -38,8 +38,8 @@ void zab_divergence_print_vote(const struct zab *z, struct buf *out)
     if (announces_divergence(z)) {
         divergence_print(&z->ensemble.divergence, out);
     }
-    /* Only a server that has left its quorum announces the digest of its tree, because the tree of
-     * any other server may be about to be replaced. */
+    /* A vote includes the digest of the tree only if the server has left its quorum, because the
+     * tree of any other server may be about to be replaced. */
     if (zab_is_lone(z) || zab_was_standalone(z)) {
         print_tree(z, out);
     }

@@ -15,12 +15,13 @@ struct inode;
 struct op;
 struct request;
 
-/* Returns true if the operation has to wait for a znode to be created. The operation is then
- * restarted later (deferred_op.h), and the caller must not continue with it. */
+/* Returns true if the operation has to wait for a znode to be created, and will be restarted later
+ * (deferred_op.h). Also returns true after replying with an error, for example because the create
+ * has failed. In both cases the caller must not continue with the operation. */
 bool create_barrier_defers(struct request *r, const struct op *op);
 
 /* Like create_barrier_defers, but for a close that is about to store the inode. Returns true if the
- * close has to wait for the file's znode to be created. */
+ * close has to wait for the file's znode to be created, or has received an error reply. */
 bool create_barrier_defers_close(struct request *r, const struct op *op, struct inode *inode);
 
 #endif

@@ -134,7 +134,8 @@ static void prepare_child(struct lookup *l)
 /* ---- replying -------------------------------------------------------------------------------- */
 
 /* Replies that the name was not found, and frees the lookup. is_told is true if a watch will report
- * the name's creation, in which case the kernel may cache a negative entry. */
+ * the name's creation, in which case the kernel may cache a negative entry. Otherwise the reply is
+ * ENOENT, or EACCES if a read was refused. */
 static void end_absent(struct lookup *l, bool is_told)
 {
     if (is_told) {

@@ -31,7 +31,7 @@ void ops_readlink(struct request *r, const struct op *op)
         return;
     }
     /* If the link was replaced after its lookup, the path walk that is in progress still gets the
-     * old target. */
+     * old target, provided that it is cached. */
     bool is_current =
         inode->dead ||
         (inode->value && (watch_has_data(inode->watch) || !core->session.is_connected));

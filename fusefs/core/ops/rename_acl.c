@@ -50,9 +50,10 @@ static bool moves_grants(const struct rename *n)
 }
 
 /* Returns true if the rename must recreate the target's znode to give it the source's mode and
- * owner. A source that is not world-readable gets a new znode even if the modes match, unless the
- * server has masked the target's ACL. The reason is that the target's mode may have changed since
- * it was read. Descriptors that were opened under an earlier mode would then see the new data. */
+ * owner. If the source's stored mode is not world-readable, the target is recreated even if the
+ * modes match, unless the server has masked the target's ACL. The reason is that the target's mode
+ * may have changed since it was read. Descriptors that were opened under an earlier mode would then
+ * see the new data. */
 static bool moves_metadata(const struct core *core, const struct ACL_vector *source,
                            const struct ACL_vector *target)
 {
@@ -82,7 +83,7 @@ static int plan_overwrite(const struct core *core, const struct ACL_vector *sour
 }
 
 /* Sets n->from_acl to the ACL that the rename's in-memory source would get as a znode. Leaves
- * n->from_acl empty if that is the default ACL. Returns 0 or ENOMEM. */
+ * n->from_acl empty if the file has neither an ACL nor metadata. Returns 0 or ENOMEM. */
 static int take_scratch_acl(struct rename *n)
 {
     const struct ACL_vector *acl = &n->from->memfile->acl;
@@ -150,9 +151,10 @@ static char *new_path(const struct rename *n, const struct subtree_node *node)
 }
 
 /* If an ACL is remembered for a moved znode's new path (former_acl.h) and applies to the caller,
- * gives the znode that ACL. Returns 0 or an errno. For the rename's target itself, create_acl.c has
- * already checked that the ACL applies. For a path below the target, the ACL applies if the calling
- * thread removed that path, or if either thread is unknown. */
+ * applies it to the znode with former_acl_apply, which may keep the znode's own ACL. Returns 0 or
+ * an errno. For the rename's target itself, create_acl.c has already checked that the ACL applies.
+ * For a path below the target, the ACL applies if the calling thread removed that path, if the
+ * caller is unknown, or if the ACL is not tied to a thread. */
 static int apply_former_acl(struct rename *n, struct subtree_node *node)
 {
     struct core *core = n->r.core;

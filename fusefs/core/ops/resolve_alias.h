@@ -4,7 +4,7 @@
 
 /* The mount shows a znode whose name is too long under a shorter alias (alias.h). This module
  * replaces the aliases in a FUSE operation with the real znode names, so that the handlers never
- * see an alias. */
+ * see an alias. The event helper's requests bypass this module. */
 #include "fusefs/core/ops/ops.h"
 
 /* Calls fn on the operation, with each alias replaced by the real znode name. If an alias matches

@@ -44,10 +44,10 @@ void xattr_room_get(struct request *r, const struct op *op);
  * mount sees the change. A znode with data keeps its data, and changes its kind only on this mount.
  * The inode is replaced, which raises inotify events. Defined in set_kind.c.
  *
- * The request fails with EPERM if access_check_owner refuses the caller (access.h), and with
- * ENOTEMPTY if the znode has children. It fails with EBUSY for the root, and for turning a path
- * that matches dirs= into a file. It fails with ENOTDIR for turning an ephemeral znode with data
- * into a directory.
+ * If the znode already has that kind, the request succeeds and changes nothing. Otherwise it fails
+ * with EPERM if access_check_owner refuses the caller (access.h), and with ENOTEMPTY if the znode
+ * has children. It fails with EBUSY for the root, and for turning a path that matches dirs= into a
+ * file. It fails with ENOTDIR for turning an ephemeral znode with data into a directory.
  */
 void xattr_kind_set(struct request *r, struct inode *inode, enum inode_kind kind);
 

@@ -30,8 +30,9 @@ struct inode_directory {
     struct inode *control;   /* the live inode of this directory's .zk control directory, or NULL */
     struct inode *data_file; /* the file that -o dir_data shows in this directory, or NULL */
     bool has_null_data;      /* the znode is known to have null data at stat.mzxid */
-    /* True if this mount keeps showing the znode as a directory although it has data and no
-     * children. The flag is cleared when the znode gets its first child. */
+    /* Makes this mount show the znode as a directory even if it has data and no children. stays_dir
+     * in cache.c lists the other reasons for doing so. The flag is cleared when the znode gets its
+     * first child. */
     bool is_pinned;
     bool is_quiet; /* the directory is marked with user.zk.quiet; see read/quiet.h */
     /* True if the mount must start watching each entry of this directory at the first lookup inside

@@ -52,8 +52,9 @@ struct replication {
     } stats;
 };
 
-/* Opens the election port. Call it before the core (struct peer) starts. Returns 0, or -errno after
- * logging an error. */
+/* Starts the resolver thread and opens the election port, unless the server is standalone. Call it
+ * before the core (struct peer) starts. Returns 0, or logs an error and returns -errno if the
+ * thread cannot start. A failed bind is retried in the background. */
 int replication_start(struct replication *r);
 void replication_stop(struct replication *r);
 
