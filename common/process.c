@@ -72,6 +72,33 @@ pid_t process_of_thread(pid_t thread)
     return line ? atoi(line + strlen("\nTgid:")) : 0;
 }
 
+/* This does not use process_read, which would truncate a long list of groups. The kernel writes a
+ * space after each group. */
+bool process_is_in_group(pid_t pid, gid_t group)
+{
+    static const char label[] = "Groups:\t";
+    char path[64];
+    char wanted[16];
+    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+    snprintf(wanted, sizeof(wanted), " %u ", (unsigned)group);
+    FILE *status = pid > 0 && is_proc_ours() ? fopen(path, "re") : NULL;
+    if (!status) {
+        return false;
+    }
+    char *line = NULL;
+    size_t size = 0;
+    bool is_member = false;
+    while (getline(&line, &size, status) > 0) {
+        if (strncmp(line, label, strlen(label)) == 0) {
+            line[strlen(label) - 1] = ' ';
+            is_member = strstr(line, wanted) != NULL;
+        }
+    }
+    free(line);
+    fclose(status);
+    return is_member;
+}
+
 bool process_is_alive(pid_t pid)
 {
     return pid > 0 && (kill(pid, 0) == 0 || errno != ESRCH);

@@ -24,6 +24,8 @@ enum { PROCESS_LINE_BYTES = 512 };
 bool process_read(pid_t pid, const char *file, char *out, size_t size);
 /* Returns the pid of the process that the thread belongs to, or 0 if /proc does not show it. */
 pid_t process_of_thread(pid_t thread);
+/* Returns true if /proc shows `group` among the process's supplementary groups. */
+bool process_is_in_group(pid_t pid, gid_t group);
 /* Returns true if the process exists, and false for the pid 0. This works without /proc. */
 bool process_is_alive(pid_t pid);
 /* Returns true if the process's name in /proc/PID/comm equals name. */

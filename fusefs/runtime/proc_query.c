@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers the core's queries about processes by reading proc(5). A query can block on the process
  * that it inspects. */
-#include <stdio.h>
-#include <string.h>
-
 #include "common/process.h"
 #include "fusefs/core/compat/names.h"
 #include "fusefs/core/mount.h"
@@ -26,24 +23,6 @@ static int64_t is_same_process(const struct proc_query *p)
     pid_t caller = process_of_thread(p->thread);
     pid_t opener = process_of_thread(p->opener);
     return caller == 0 || opener == 0 ? PROC_QUERY_UNKNOWN : caller == opener;
-}
-
-/* The kernel ends each group with a space, so a number that was cut off does not match. */
-static bool is_in_group(const struct proc_query *p)
-{
-    char status[4096];
-    char wanted[16];
-    char *groups = process_read(p->thread, "status", status, sizeof(status))
-                       ? strstr(status, "\nGroups:\t")
-                       : NULL;
-    if (!groups) {
-        return false;
-    }
-    groups += strlen("\nGroups:");
-    groups[0] = ' ';
-    groups[strcspn(groups, "\n")] = '\0';
-    snprintf(wanted, sizeof(wanted), " %u ", (unsigned)p->group);
-    return strstr(groups, wanted) != NULL;
 }
 
 static int64_t find(struct fusefs *fs, struct proc_query *p)
@@ -72,7 +51,7 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
     case PROC_QUERY_EDITS_IN_PLACE:
         return replacer_edits_in_place(p->thread);
     case PROC_QUERY_IS_IN_GROUP:
-        return is_in_group(p);
+        return process_is_in_group(p->thread, p->group);
     default:
         return 0;
     }

@@ -90,19 +90,8 @@ static void on_cache_current(void *arg, int rc)
     }
 }
 
-static void on_barrier_read(void *arg, const struct zkc_result *result)
-{
-    struct update *u = arg;
-    if (result->rc == ZOK || result->rc == ZNONODE || result->rc == ZNOAUTH) {
-        background_after_urgent(u->r.core, on_cache_current, u);
-    } else {
-        on_cache_current(u, result->rc);
-    }
-}
-
 /* Waits until the mount shows the result of the multi request. The server has sent the request's
- * watch events before its reply, but the reads that those events caused are still in flight. The
- * server answers in order, so the reply to one more read follows the replies to those reads. */
+ * watch events before its reply, but the reads that those events caused have yet to complete. */
 static void await_cache(struct update *u)
 {
     for (int i = 0; i < u->plan.step_count; i++) {
@@ -110,7 +99,7 @@ static void await_cache(struct update *u)
             former_acl_forget(u->r.core, u->plan.steps[i].path);
         }
     }
-    zk_request_exists(u->r.core, u->plan.dir->path, 0, on_barrier_read, u);
+    background_after_events(u->r.core, on_cache_current, u);
 }
 
 static const char *explain_refusal(int rc)

@@ -135,7 +135,7 @@ static void on_sync_committed(void *arg, const struct zkc_result *result)
 {
     struct sync *s = arg;
     if (result->rc == ZOK || result->rc == ZNOAUTH) {
-        background_after_urgent(s->r.core, on_sync_read, s);
+        background_after_events(s->r.core, on_sync_read, s);
     } else {
         end_sync(s, errno_from_zk(result->rc));
     }

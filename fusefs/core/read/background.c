@@ -8,6 +8,7 @@
 #include "client/base/errno_map.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/read/fetch_read.h"
+#include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
 #include "fusefs/core/tree/inode.h"
@@ -188,6 +189,37 @@ void background_after_urgent(struct core *core, done_fn done, void *arg)
     } else {
         done(arg, ZOK);
     }
+}
+
+/* A caller of background_after_events that is waiting for the reads in flight. */
+struct event_wait {
+    struct core *core;
+    done_fn done;
+    void *arg;
+};
+
+static void on_events_read(void *arg, const struct zkc_result *result)
+{
+    struct event_wait *w = arg;
+    if (fetch_is_answer(result->rc)) {
+        background_after_urgent(w->core, w->done, w->arg);
+    } else {
+        w->done(w->arg, result->rc);
+    }
+    free(w);
+}
+
+void background_after_events(struct core *core, done_fn done, void *arg)
+{
+    refetch_own_now(core);
+    if (core->requests.background == 0) {
+        background_after_urgent(core, done, arg);
+        return;
+    }
+    /* The server answers in order, so the reply to one more read follows the other replies. */
+    struct event_wait *w = xmalloc(sizeof(*w));
+    *w = (struct event_wait){ core, done, arg };
+    zk_request_exists(core, "/", 0, on_events_read, w);
 }
 
 static void on_barrier(void *arg, const struct zkc_result *result)

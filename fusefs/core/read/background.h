@@ -82,6 +82,10 @@ bool background_is_urgent(const struct inode *inode);
  * An outage or a shutdown can end the wait early; see background_release_waiters. */
 void background_after_urgent(struct core *core, done_fn done, void *arg);
 
+/* Works like background_after_urgent, but also waits for the reads that earlier watch events have
+ * caused. Those reads may be in flight, or delayed because a directory changes rapidly. */
+void background_after_events(struct core *core, done_fn done, void *arg);
+
 /* Returns the number of queued inodes and jobs, plus 1 while the cache is being scanned after a new
  * session. The result is used in the statistics of pending requests. */
 size_t background_count(const struct core *core);

@@ -92,6 +92,29 @@ def test_mount_shows_the_result_when_fsync_returns(tree, tap, new_mount):
     assert (os.path.exists(mount / "d/new"), os.stat(mount / "d/a").st_size) == (True, 6)
 
 
+def test_busy_directory_shows_the_result_when_fsync_returns(tree, mount):
+    """The mount delays the listings of a directory that changes rapidly."""
+    for number in range(20):
+        new = mount / f"d/new{number}"
+        assert not new.exists()
+        mount.write("d/other", b"x")
+        (mount / "d/other").unlink()
+        apply(mount / "d", put("create 0644", new.name, b"x"))
+        assert new.exists()
+
+
+def test_sync_shows_a_name_that_the_kernel_has_cached_as_missing(tree, tap, new_mount, zk):
+    """The manual relies on this to find out whether an update that failed with EIO was applied."""
+    mount = new_mount(hosts=tap.hosts)
+    tap.pace = 0.02
+    for number in range(5):
+        new = mount / f"d/new{number}"
+        assert not new.exists()
+        zk.create(f"/d/{new.name}", b"x")
+        os.getxattr(mount.path, "user.zk.sync")
+        assert new.exists()
+
+
 def test_the_script_of_the_manual(bench, mount, zk):
     (_, script), = read_blocks("docs/reference/update.md")
     for name in "cert.pem", "key.pem":
@@ -200,7 +223,7 @@ def test_user_can_do_no_more_than_by_ordinary_calls(bench, tree, new_mount, zk):
         os.chown(d / name, 0, OTHER)
         (d / name).chmod(bits)
     assert result("delete any sub/b", groups=f"--groups {OTHER}0,1{OTHER}") == os.strerror(errno.EACCES)
-    assert result("delete any sub/b", groups=f"--groups 7,{OTHER}") == "applied"
+    assert result("delete any sub/b", groups=f"--groups {','.join(map(str, range(OTHER - 1000, OTHER + 1)))}") == "applied"
 
 
 def test_change_by_another_client_just_before_the_transaction_fails_the_check(tree, tap, new_mount, zk):
