@@ -252,7 +252,7 @@ static int choose_for_new(const struct directory *d, const struct publish_round 
         const struct dir_entry *source = dir_value_find(&d->source, e);
         if (source && !dir_value_find(live, e)) {
             /* An earlier entry of this name may have been public, while the new one is private. */
-            e->protection.mode &= source->protection.mode | ~(mode_t)S_IRWXO;
+            e->protection.mode &= source->protection.mode | ~(mode_t)(S_IRWXG | S_IRWXO);
             apply_options(d, e);
         }
     }

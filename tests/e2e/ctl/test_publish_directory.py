@@ -172,7 +172,23 @@ def test_private_file_is_not_exposed_by_an_earlier_copy_of_its_name(bench, ctl, 
         if bits:
             (source / "token").chmod(bits)
         bench.run([ZKFSCTL, *words_of(mount, source)])
-    assert [(mount / top / "token").stat().st_mode & 0o777 for top in ("conf", "history/3")] == [0o640, 0o640]
+    assert [(mount / top / "token").stat().st_mode & 0o777 for top in ("conf", "history/3")] == [0o600, 0o600]
+
+
+def test_refused_teammate_leaves_the_history_usable(bench, new_mount, zk):
+    mount = new_mount(options=["posix", "allow_other"])
+    for name in "team", "team/history":
+        (mount / name).mkdir()
+        os.chown(mount / name, 0, 70)
+        (mount / name).chmod(0o2775)
+    bench.folder.parent.chmod(0o755)
+    program = shutil.copy(ZKFSCTL, bench.path("program"))
+    for number, (user, status) in enumerate([(1001, 0), (1002, 69), (1001, 0)]):
+        source = make(bench, f"source{number}", {"main": b"%d" % number})
+        as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--groups=70", program]
+        done = bench.run([*as_user, "publish", source, mount / "team/conf", "--history", mount / "team/history"], check=False)
+        assert done.returncode == status, done.stderr
+    assert files_of(zk, "/team/conf") == {"main": b"2"}
 
 
 def test_round_trips_do_not_grow_with_the_files(bench, ctl, new_mount, server, zk):
