@@ -52,8 +52,11 @@ static int count_stores(const char *path, const char *text, int64_t *zxid)
     return count;
 }
 
+/* A mount serves its cache during an outage, so the check needs an unbroken connection. */
 static void check_shown(const struct update *u)
 {
+    const struct zkc *z = process_current()->machine->fs->zkc;
+    uint64_t connection = zkc_model_connection(z);
     char text[TEXT_BYTES] = { 0 };
     int64_t stored_zxid = 0;
     int64_t shown_zxid = 0;
@@ -65,7 +68,8 @@ static void check_shown(const struct update *u)
     call_close(fd);
     count_stores(second_path, u->text, &stored_zxid);
     count_stores(second_path, text, &shown_zxid);
-    if (len == TEXT_BYTES && shown_zxid < stored_zxid) {
+    bool is_connected = connection != 0 && zkc_model_connection(z) == connection;
+    if (is_connected && len == TEXT_BYTES && shown_zxid < stored_zxid) {
         timeline_fail("%s was applied, and its mount still shows %.8s", u->text, text);
     }
 }
@@ -75,7 +79,6 @@ void updates_apply(void)
     if (update_count == UPDATES_MAX) {
         return;
     }
-    const struct zkc *z = process_current()->machine->fs->zkc;
     struct update *u = &updates[update_count++];
     char list[200];
     snprintf(u->text, sizeof(u->text), "list%04u", (unsigned)update_count % 10000);
@@ -90,8 +93,7 @@ void updates_apply(void)
         return;
     }
     int rc = call_write(fd, list, (size_t)len) == len ? call_fsync(fd) : -EINTR;
-    uint64_t connection = zkc_model_connection(z);
-    if (rc == 0 && connection) {
+    if (rc == 0) {
         check_shown(u);
     }
     if (rc != 0 || chance_one_in(2)) {

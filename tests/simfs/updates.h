@@ -7,7 +7,7 @@
  * creates a third one. The simulator checks these guarantees:
  *
  *      a list is applied at most once, and as a whole, even if the program repeats its fsync
- *      a list whose fsync has succeeded is applied, and the same mount shows it at once
+ *      a list whose fsync has succeeded is applied, and its mount shows it at once if connected
  *      a list that was refused with an error other than EIO or EINTR is not applied
  */
 
