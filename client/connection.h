@@ -55,8 +55,8 @@ bool connection_flush(struct connection *c);
 bool connection_wants_room(const struct connection *c);
 /* Returns true if the connection has buffered input, which poll(2) cannot see. */
 bool connection_has_input(const struct connection *c);
-/* Returns true if the last recv emptied the socket and the caller has consumed all received data.
- * The function returns true only once for each such recv. */
+/* Returns true if the last recv is known to have emptied the socket, and the caller has consumed
+ * all received data. The function returns true only once for each such recv. */
 bool connection_was_drained(struct connection *c);
 /* Returns the client's identity as the server reported it, or as configured if whoAmI was not sent.
  * Returns NULL if the client has not logged in. */

@@ -58,7 +58,8 @@ enum { TRANSPORT_ERROR_BYTES = 256 };
 void transport_get_error(char out[TRANSPORT_ERROR_BYTES]);
 
 /* Copies the client's identity at the last login to *out, including any details that the server
- * reported. Before the first login, the identity comes from the settings in s. */
+ * reported. Before the first login, the identity comes from the settings in s. The certificate's
+ * subject always comes from the current plan. */
 void transport_get_identity(const struct security *s, struct identity *out);
 
 /* Sends the buffered requests. Returns false if the socket is full, in which case the caller
@@ -68,7 +69,7 @@ bool transport_flush(int fd);
  * unread reply could still add a request to the batch. */
 void transport_flush_if_read(int fd);
 
-/* The xid of the requests that are passed to transport_insert. libzookeeper uses this xid for
+/* The xid of the watch requests that are passed to transport_insert. libzookeeper uses this xid for
  * setWatches, and discards the replies that carry it. */
 enum { TRANSPORT_OWN_XID = -8 };
 /* Queues an extra request between two of libzookeeper's requests. Returns false if that is not

@@ -64,7 +64,7 @@ struct zkc_dial {
      * since the last successful connection. */
     int64_t logged_ms;
     atomic_bool is_unfit; /* any thread may set this to make the I/O thread reconnect */
-    /* The session is known not to expire before this time on the boot clock. Afterwards
+    /* The session cannot expire unnoticed before this time on the boot clock. Afterwards
      * zkc_state.is_uncertain applies. Any thread may read the field. */
     _Atomic int64_t certain_until_ms;
 };

@@ -21,9 +21,9 @@ struct tls_context;
 struct zkc_discovery;
 struct zkc_evidence;
 
-/* Creates the object that runs DNS lookups and probes in background threads. It borrows options
- * until zkc_discovery_free. A thread calls on_result(owner) when it has a result. The callback runs
- * with the object's lock held, so it must not call the functions of this module. */
+/* Creates the object that runs DNS lookups and probes in background threads. It copies what it
+ * needs from options. A thread calls on_result(owner) when it has a result. The callback runs with
+ * the object's lock held, so it must not call the functions of this module. */
 struct zkc_discovery *zkc_discovery_new(const struct zkc_options *options,
                                         void (*on_result)(void *owner), void *owner);
 /* Drops the caller's reference to s. The on_result callback is never called after this function

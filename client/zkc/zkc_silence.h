@@ -43,8 +43,8 @@ struct zkc_silence_timing {
 enum zkc_silence_proof { ZKC_SILENCE_NOWHERE, ZKC_SILENCE_ELSEWHERE, ZKC_SILENCE_AT_OWN_ADDRESS };
 
 struct zkc_silence_input {
-    /* The time since which the mount has been waiting for a reply without receiving any data, or 0
-     * if it is not waiting for a reply. */
+    /* The time since which the mount has been waiting for an urgent reply without receiving any
+     * data, or 0 if it is not waiting for such a reply. */
     int64_t since_ms;
     /* Bytes in the socket's send queue that the server's host has not acknowledged. */
     int unsent_bytes;

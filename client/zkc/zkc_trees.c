@@ -20,9 +20,8 @@ enum { REMOVE_WATCHES = 18, SET_WATCHES = 101, ADD_WATCH = 106, RECURSIVE = 1 };
  * znode that has a recursive watch. */
 enum { THIN_WATCHES = -REMOVE_WATCHES };
 
-/* No more paths are added to a setWatches request once it reaches SERIES_BYTES. If the server's
- * size limit (jute.maxbuffer) is large enough for the reads themselves, it is then large enough for
- * this request too. */
+/* No more paths are added to a setWatches request once it reaches SERIES_BYTES. This keeps the
+ * request small, in case the server has a low size limit (jute.maxbuffer). */
 enum { SERIES_BYTES = 8192, SERIES_PAUSE_MS = 600000 };
 
 struct tree {

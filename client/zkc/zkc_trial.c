@@ -159,7 +159,8 @@ void zkc_trial_on_config(struct zkc *z, int rc)
 
 /* Returns the feature whose request the server has rejected, or ZKC_FEATURE_BASE if no request
  * explains the rejection. The feature has to be inferred for two reasons: a rejection can arrive
- * before the replies to earlier requests, and all requests from transport_insert share one xid. */
+ * before the replies to earlier requests, and all watch requests from transport_insert share one
+ * xid. */
 static enum zkc_feature find_rejected_locked(const struct zkc *z, int32_t xid)
 {
     const enum zkc_support *support = z->trial.features.support;

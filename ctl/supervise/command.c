@@ -356,8 +356,8 @@ static void say_denial(struct command *c)
  * signal goes to all groups. */
 static void pass_stop(struct command *c, int number)
 {
-    /* A signal sent to all zkfsctl processes arrives here twice, so a quick repetition does not
-     * count as a second signal. */
+    /* A signal that closely follows the first does not count as a second signal. The signal handler
+     * already drops a duplicate, but not a SIGINT after a SIGTERM, or the reverse. */
     if (c->stop_signal && clock_boot_ms() >= c->stopped_ms + SIGNALS_SAME_STOP_MS) {
         c->spread.due_ms = CTL_NEVER;
         /* Otherwise a script could continue if its child got the signal first. */
@@ -480,8 +480,9 @@ static enum ending_state observe(struct command *c, int64_t now_ms)
         pgroups_gather(&c->groups);
         c->gather_ms = now_ms + TRACK_MS;
     }
-    /* A process group that first appears after a termination signal is not tracked further, because
-     * it may be a daemon that a shell trap has started. */
+    /* A process group that first appears after a termination signal may be a daemon that a shell
+     * trap has started. Unlike the earlier groups, it is dropped if it detaches or the command
+     * exits. */
     bool is_stopped = c->stop_signal || (c->result.keyboard_signal && is_interrupted(c, now_ms));
     if (c->ending.cause == ENDING_NO_CAUSE && (is_stopped || !c->child.died_of)) {
         pgroups_forget(&c->groups, is_running ? now_ms - DETACHED_MS : CTL_NEVER, is_stopped);

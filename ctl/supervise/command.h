@@ -43,7 +43,8 @@ struct command_job {
 struct command_result {
     int status; /* like a shell's $?, or CHILD_RUNNING if zkfsctl gave up waiting for the command */
     enum ending_cause cause;
-    /* SIGINT or SIGQUIT if the terminal sent it only to the command; otherwise 0. */
+    /* SIGINT or SIGQUIT if the terminal sent it only to the command; otherwise 0. It is also 0 if
+     * the command of lock, consume, register or barrier has handled the signal (handled_ms). */
     int keyboard_signal;
     bool was_denied;   /* a process could not be signalled, and a warning was printed */
     bool has_survivor; /* zkfsctl gave up waiting while a process was still running */
@@ -77,7 +78,7 @@ struct command {
     int64_t handled_ms;
     int64_t exited_ms; /* when the command exited, or 0 while it runs */
     int64_t gather_ms; /* when to scan /proc again for the process groups of a foreground command */
-    /* When the command was last continued after it had stopped to wait for the terminal. */
+    /* When the checks for stopped processes last began, normally as the command was continued. */
     int64_t resumed_ms;
     /* When to check for a stopped process in the command's group, or CTL_NEVER. */
     int64_t recheck_ms;

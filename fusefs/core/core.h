@@ -190,7 +190,7 @@ enum { REQUEST_OVERHEAD_BYTES = 20 };
  * operation. The path of the second operation is counted separately. */
 enum { MULTI_OVERHEAD_BYTES = 35 };
 
-/* Returns the size of a path on the wire, including the chroot. */
+/* Returns the size of a path on the wire, including the chroot but not the length prefix. */
 static inline size_t core_path_bytes(const struct core *core, const char *path)
 {
     return core->chroot_bytes + strlen(path);

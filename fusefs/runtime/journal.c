@@ -20,8 +20,10 @@ enum {
     UNIT_BYTES = 64 << 10,
     SLOT_BYTES = (1 << 20) + UNIT_BYTES,
     LOG_OFFSET = UNIT_BYTES + JOURNAL_SLOTS * SLOT_BYTES,
-    SLACK_BYTES = 256 << 10, /* the minimum growth of the log between compactions */
-    INODE_BYTES = 256,       /* about two to three times the size of an inode's record */
+    /* The minimum growth of the log between compactions, unless journal_note_freed lowers the
+     * limit. */
+    SLACK_BYTES = 256 << 10,
+    INODE_BYTES = 256, /* about two to three times the size of an inode's record */
     RETRY_MS = 1000,
 };
 

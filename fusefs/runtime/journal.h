@@ -48,8 +48,8 @@ struct journal {
     /* While a new copy of the state is being appended to `log`, this is the offset at which the
      * copy starts. Otherwise it is 0. */
     size_t copy_start;
-    /* The monotonic time at which a transaction last failed for lack of space in the journal. It is
-     * 0 if the latest transaction succeeded. */
+    /* The monotonic time at which transactions began to fail for lack of space, or at which a write
+     * of the whole state last failed. It is 0 if the latest transaction succeeded. */
     int64_t failed_ms;
 };
 

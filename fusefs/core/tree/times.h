@@ -81,8 +81,8 @@ void times_fini(struct inode_table *t);
  * different st_ino for as long as the old inode, or its struct times, is kept. */
 void times_hold_number(struct inode_table *t, struct inode *inode);
 /* Calls times_hold_number, if necessary, for an inode that was restored from the previous daemon's
- * state. It is necessary if the inode is dead, or if its st_ino differs from the number that is
- * derived from its znode. */
+ * state. It is necessary if the inode has a struct times, and either is dead or has an st_ino that
+ * differs from the number that is derived from its znode. */
 void times_resume(struct inode_table *t, struct inode *inode);
 /* Gives the inode an st_ino that differs from the number derived from its znode. Use this when the
  * inode replaces an earlier inode of the same znode. The kernel removes the inotify watches of the
