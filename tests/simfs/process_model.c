@@ -87,6 +87,14 @@ pid_t process_of_thread(pid_t thread)
     return thread;
 }
 
+/* The simulated processes have no supplementary groups. */
+bool process_is_in_group(pid_t pid, gid_t group)
+{
+    (void)pid;
+    (void)group;
+    return false;
+}
+
 bool process_is_alive(pid_t pid)
 {
     const struct process *p = find(pid);
