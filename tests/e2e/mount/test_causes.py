@@ -129,6 +129,13 @@ def test_rename_over_a_directory_with_entries(mount):
     expect_failed_call(mount, "rename failed path=/e to=/d", errno.ENOTEMPTY, "not_empty", os.rename, mount / "e", mount / "d")
 
 
+def test_update_that_is_closed_without_fsync(bench, mount):
+    bench.expect_log("an update was refused")
+    fd = os.open(mount / "d/.zk/update", os.O_WRONLY)
+    os.write(fd, b"zkfs-update 1\ndelete any f\nend 1\n")
+    expect_failed_call(mount, "close failed path=/d/.zk/update", errno.ECANCELED, "not_synced", os.close, fd)
+
+
 def test_refused_locks(mount, new_mount, zk):
     subject = "lock failed path=/d/f"
     other = new_mount("other")
