@@ -6,9 +6,9 @@
  * Derives epochs from the wall clock, for a server that may not know the latest epoch in use (D4,
  * D7). The module does no I/O.
  *
- * A "fine" epoch is the number of seconds since 2024. It exceeds every epoch in use, even if no
- * disk records those epochs. But its zxids exceed 2^53, so programs that read numbers as doubles
- * round them.
+ * A "fine" epoch is the number of seconds since 2024. If the clocks are right, it exceeds every
+ * epoch in use, even if no disk records those epochs. But its zxids exceed 2^53, so programs that
+ * read numbers as doubles round them.
  *
  * A "coarse" epoch is the number of ten-minute periods since 2024, and its zxids stay below 2^53.
  * Elections can raise the epoch more often than every ten minutes, so a coarse epoch must also be
