@@ -234,13 +234,7 @@ static int check_existing_mode(const struct publisher *p)
     if (store_ignores_modes(p->file.path)) {
         return say_cannot("publish to", p->o->path, -CTL_ENOMODES);
     }
-    mode_t mode = read_published_mode(p);
-    if (protection_is_more_readable(mode, (mode_t)wanted)) {
-        say("warning: %s exists and keeps its mode %03o, because --mode applies only to a new "
-            "file; "
-            "use chmod to restrict it",
-            p->o->path, (unsigned)mode);
-    }
+    store_warn_of_kept_mode(p->o->path, read_published_mode(p), (mode_t)wanted);
     return 0;
 }
 
@@ -386,12 +380,7 @@ static void warn_if_exposed(const struct publisher *p)
     if (p->o->access.mode >= 0 || !S_ISREG(p->source_mode) || !say_has_terminal()) {
         return;
     }
-    mode_t mode = read_published_mode(p);
-    if (protection_is_more_readable(mode, p->source_mode)) {
-        say("warning: the new file %s has mode %03o, although its source has mode %03o; to keep a "
-            "new file private, give --mode on a mount with -o posix",
-            p->o->path, (unsigned)mode, (unsigned)(p->source_mode & 0777));
-    }
+    store_warn_of_new_mode(p->o->path, read_published_mode(p), p->source_mode);
 }
 
 static enum publish_event store_directory(struct publisher *p)

@@ -339,14 +339,10 @@ void directory_warn_if_exposed(const struct directory *d)
         struct stat st;
         char *path = xasprintf("%s%s", d->place->path, e->path);
         mode_t mode = !e->is_directory && stat(path, &st) == 0 ? st.st_mode & 0777 : 0;
-        if (d->mode >= 0 && !is_new && protection_is_more_readable(mode, (mode_t)d->mode)) {
-            say("warning: %s exists and keeps its mode %03o, because --mode applies only to a new "
-                "file; use chmod to restrict it",
-                path, (unsigned)mode);
-        } else if (d->mode < 0 && is_new && protection_is_more_readable(mode, e->protection.mode)) {
-            say("warning: the new file %s has mode %03o, although its source has mode %03o; to "
-                "keep a new file private, give --mode on a mount with -o posix",
-                path, (unsigned)mode, (unsigned)(e->protection.mode & 0777));
+        if (d->mode >= 0 && !is_new) {
+            store_warn_of_kept_mode(path, mode, (mode_t)d->mode);
+        } else if (d->mode < 0 && is_new) {
+            store_warn_of_new_mode(path, mode, e->protection.mode);
         }
         free(path);
     }

@@ -288,3 +288,21 @@ int store_report(const char *verb, const char *path, int err)
     }
     return err;
 }
+
+void store_warn_of_kept_mode(const char *path, mode_t mode, mode_t wanted)
+{
+    if (protection_is_more_readable(mode, wanted)) {
+        say("warning: %s exists and keeps its mode %03o, because --mode applies only to a new "
+            "file; use chmod to restrict it",
+            path, (unsigned)mode);
+    }
+}
+
+void store_warn_of_new_mode(const char *path, mode_t mode, mode_t source_mode)
+{
+    if (protection_is_more_readable(mode, source_mode)) {
+        say("warning: the new file %s has mode %03o, although its source has mode %03o; to keep a "
+            "new file private, give --mode on a mount with -o posix",
+            path, (unsigned)mode, (unsigned)(source_mode & 0777));
+    }
+}

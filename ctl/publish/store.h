@@ -44,4 +44,9 @@ bool store_is_outage(int err);
  * files_name_outage. */
 int store_report(const char *verb, const char *path, int err);
 
+/* Warns if an existing file, which keeps its mode, has more readers than --mode asks for. */
+void store_warn_of_kept_mode(const char *path, mode_t mode, mode_t wanted);
+/* Warns if a new file has more readers than its source. */
+void store_warn_of_new_mode(const char *path, mode_t mode, mode_t source_mode);
+
 #endif
