@@ -2,10 +2,10 @@
 #include "ctl/install/generation.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
+#include "common/path_below.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
 
@@ -43,19 +43,13 @@ void generation_note_missing(struct content_entry *dir, const char *path)
     }
 }
 
-static bool is_below(const struct content_entry *e, const struct content_entry *dir)
-{
-    size_t len = strlen(dir->path);
-    return strncmp(e->path, dir->path, len) == 0 && (e->path[len] == '/' || e->path[len] == '\0');
-}
-
 /* Returns true if a file or a listing in the subtree is newer than the mzxid that its top directory
  * had before the read. Without this test, a client that keeps touching the directory would starve
  * the reader. */
 static bool has_newer_entry(const struct content *c, size_t top)
 {
     const struct content_entry *dir = &c->entries[top];
-    for (size_t i = top; i < c->count && is_below(&c->entries[i], dir); i++) {
+    for (size_t i = top; i < c->count && path_is_within(c->entries[i].path, dir->path); i++) {
         const struct content_entry *e = &c->entries[i];
         int64_t zxid = 0;
         if (files_read_number(e->origin, S_ISDIR(e->mode) ? "pzxid" : "mzxid", &zxid) != 0 ||
