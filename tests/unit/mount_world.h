@@ -50,6 +50,7 @@ static struct action replied; /* that answer, without its text */
 static int set_version;       /* of the last setData */
 static bool is_settled;       /* ACTION_DRAINED has come */
 static int warnings;          /* lines that it has logged as such */
+static int trims;             /* how often it has asked to trim the heap */
 static char last_logged[LOG_TRACE + 1][512]; /* the last line of each level */
 
 static struct mount_actions open_step;
@@ -87,6 +88,7 @@ static inline void carry_out_action(struct action *m)
     if (m->kind == ACTION_LOG) {
         snprintf(last_logged[m->number], sizeof(last_logged[0]), "%s", m->text);
     }
+    trims += m->kind == ACTION_TRIM;
     is_settled = is_settled || m->kind == ACTION_DRAINED;
     if (m->report == REPORT_ALWAYS || (err && m->report != REPORT_NEVER)) {
         take_step((struct mount_event){ .kind = MOUNT_ON_DONE, .action = m, .err = err });
@@ -316,6 +318,7 @@ static inline int world_begin(void **state)
     reply_failure = 0;
     is_settled = false;
     warnings = 0;
+    trims = 0;
     memset(last_logged, 0, sizeof(last_logged));
     list_init(&questions);
     list_init(&timers);

@@ -19,8 +19,12 @@
 /* The number of inodes that eviction examines in one call of mount_step. */
 enum { SLICE = 1000 };
 
-/* The heap is trimmed TRIM_DELAY_MS after at least TRIM_BYTES have been freed. */
-enum { TRIM_BYTES = 16 << 20, TRIM_DELAY_MS = 1000 };
+/* The heap is trimmed TRIM_DELAY_MS after closed files have freed at least TRIM_BYTES, or after the
+ * cache has lost a quarter of its znodes, provided that it has lost at least TRIM_ZNODES. */
+enum { TRIM_BYTES = 16 << 20, TRIM_ZNODES = 2000, TRIM_DELAY_MS = 1000 };
+
+/* The approximate size of one znode's record in the takeover state. */
+enum { RECORD_BYTES = 100 };
 
 void eviction_start(struct core *core)
 {
@@ -156,21 +160,42 @@ void eviction_run(struct core *core)
     }
 }
 
+/* Returns the number of znodes that use memory. A znode whose inode has been freed still counts
+ * until its watches have been removed, because libzookeeper's records of those watches lie in the
+ * same pages as the inodes and keep the pages from being returned. */
+static size_t count_znodes(const struct core *core)
+{
+    return core->cache.table.count + core->cache.table.dropped_count;
+}
+
+/* Updates the peak number of znodes, and returns how far the cache is now below that peak. */
+static size_t count_lost_znodes(struct core *core)
+{
+    struct eviction *i = core->eviction;
+    size_t znodes = count_znodes(core);
+    i->peak_znodes = znodes > i->peak_znodes ? znodes : i->peak_znodes;
+    return i->peak_znodes - znodes;
+}
+
 static void on_trim_due(void *arg, bool is_due)
 {
     struct core *core = arg;
+    size_t freed = core->cache.table.freed_bytes + count_lost_znodes(core) * RECORD_BYTES;
     core->eviction->has_trim_timer = false;
     if (is_due) {
-        action_add(
-            core, &(struct action){ .kind = ACTION_TRIM, .number = core->cache.table.freed_bytes });
+        action_add(core, &(struct action){ .kind = ACTION_TRIM, .number = freed });
     }
     core->cache.table.freed_bytes = 0;
+    core->eviction->peak_znodes = count_znodes(core);
 }
 
 void eviction_trim(struct core *core)
 {
-    if (core->cache.table.freed_bytes >= TRIM_BYTES && !core->eviction->has_trim_timer) {
-        core->eviction->has_trim_timer = true;
+    struct eviction *i = core->eviction;
+    size_t lost = count_lost_znodes(core);
+    bool has_shrunk = lost >= TRIM_ZNODES && lost >= i->peak_znodes / 4;
+    if ((has_shrunk || core->cache.table.freed_bytes >= TRIM_BYTES) && !i->has_trim_timer) {
+        i->has_trim_timer = true;
         zk_request_timer(core, TRIM_DELAY_MS, on_trim_due, core);
     }
 }

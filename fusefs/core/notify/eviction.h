@@ -46,6 +46,7 @@ struct eviction {
     struct inode *last;
     bool is_full; /* the cache had more than EVICTION_KNOWN_MAX inodes when this round began */
     bool has_trim_timer;
+    size_t peak_znodes; /* the most znodes that have used memory since the heap was last trimmed */
 };
 
 /* Schedules the next eviction round for idle_time= from now, unless eviction is off. */
@@ -55,8 +56,9 @@ void eviction_start(struct core *core);
  * while the helper process that raises inotify events is idle. */
 void eviction_run(struct core *core);
 
-/* Schedules the return of free heap memory to the system, once closed files have freed enough of
- * it. Call it at the end of each call of mount_step. */
+/* Schedules the return of free heap memory to the system, once closed files or forgotten znodes
+ * have freed enough of it. A cache that forgets znodes as fast as it learns new ones is not
+ * trimmed, because it reuses the memory. Call it at the end of each call of mount_step. */
 void eviction_trim(struct core *core);
 
 /* Stops eviction. The inodes that it still holds are freed later, together with the inode table. */

@@ -19,10 +19,10 @@
 
 enum { REST_MS = 1000, PAUSE_MS = 20, AT_ONCE = 256 };
 
-static void free_all(struct list *dropped)
+static void free_all(struct core *core, struct list *dropped)
 {
     for (struct list *l = list_pop_front(dropped); l; l = list_pop_front(dropped)) {
-        dropped_watch_free(list_entry(l, struct dropped_watch, link));
+        dropped_watch_free(&core->cache.table, list_entry(l, struct dropped_watch, link));
     }
 }
 
@@ -31,15 +31,15 @@ void unwatch_init(struct unwatch *u)
     list_init(&u->rested);
 }
 
-void unwatch_fini(struct unwatch *u)
+void unwatch_fini(struct core *core)
 {
-    free_all(&u->rested);
+    free_all(core, &core->unwatch->rested);
 }
 
 void unwatch_new_session(struct core *core)
 {
-    free_all(&core->cache.table.dropped);
-    free_all(&core->unwatch->rested);
+    free_all(core, &core->cache.table.dropped);
+    free_all(core, &core->unwatch->rested);
 }
 
 struct removal {
@@ -66,7 +66,7 @@ static void on_removed(void *arg, const struct zkc_result *result)
     if (inode && d->children && watch_has_children(inode->watch)) {
         refetch_on_watch(core, ZOO_CHILD_EVENT, d->path);
     }
-    dropped_watch_free(d);
+    dropped_watch_free(&core->cache.table, d);
 }
 
 /* Removes from the server the watches of an inode that has left the cache. The watches are kept if
@@ -84,7 +84,7 @@ static void remove_unneeded(struct core *core, struct dropped_watch *take)
         if (inode && take->children && !watch_has_children(inode->watch)) {
             watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
         }
-        dropped_watch_free(take);
+        dropped_watch_free(&core->cache.table, take);
         return;
     }
     struct removal *r = xmalloc(sizeof(*r));
@@ -107,7 +107,7 @@ static void on_tick(void *arg, bool is_due)
         return;
     }
     if (MUTANT(UNWATCH)) {
-        free_all(&u->rested);
+        free_all(core, &u->rested);
     } else if (u->in_flight == 0 && core->session.is_connected) {
         while (u->in_flight < AT_ONCE && !list_is_empty(&u->rested) &&
                background_has_room(core, BACKGROUND_IDLE)) {

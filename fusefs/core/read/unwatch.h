@@ -28,7 +28,7 @@ struct unwatch {
 };
 
 void unwatch_init(struct unwatch *u);
-void unwatch_fini(struct unwatch *u);
+void unwatch_fini(struct core *core);
 
 /* Begins to remove watches, and goes on until the session is closed. */
 void unwatch_start(struct core *core);

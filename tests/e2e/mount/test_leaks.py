@@ -11,6 +11,7 @@ import pytest
 
 from harness import rawzk
 from harness.bench import ZKFS
+from harness.large_tree import create_large_tree
 from harness.memory import also_checks_memory, resident_kib
 from harness.mounts import Mount, forget_everything, metric
 from harness.servers import Host, watches
@@ -244,6 +245,23 @@ def test_eviction_keeps_the_files_that_were_read_last(server, zk, new_mount, tap
     tap.forget()
     assert mount.read("app/config") == b"v"
     assert (rawzk.GET_DATA, "/app/config") not in tap.asked
+
+
+@pytest.mark.own_server()
+@pytest.mark.no_sanitizer("sanitizers keep freed memory resident")
+def test_memory_of_forgotten_znodes_is_returned(bench, server, new_mount):
+    create_large_tree(server, "/tree", 20_000)
+    mount = new_mount()
+    before = resident_kib(mount.process.pid)
+
+    def grown():
+        return resident_kib(mount.process.pid) - before
+
+    bench.run(["find", mount / "tree", "-name", "nothing"])
+    walked = grown()
+    assert walked > 15_000
+    forget_everything(mount)  # as an eviction does, which could begin in the middle of the walk
+    wait_for(lambda: f"a third of {walked} KiB is left, not {grown()}", lambda: grown() <= walked / 3)
 
 
 @pytest.mark.own_server()

@@ -164,7 +164,7 @@ static void expect_dropped(const char *expected)
         size_t used = strlen(text);
         snprintf(text + used, sizeof(text) - used, "%s%s%s;", d->path, d->data ? " data" : "",
                  d->children ? " kids" : "");
-        dropped_watch_free(d);
+        dropped_watch_free(&table, d);
     }
     assert_string_equal(text, expected);
 }
