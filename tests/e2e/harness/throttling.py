@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy that answers chosen requests as an overloaded server does."""
+import socket
 import struct
+from contextlib import suppress
 
 from . import rawzk
 from .tap import Tap
@@ -27,7 +29,10 @@ class ThrottlingTap(Tap):
                     rewrite = self._rewrite_request if is_request else self._rewrite_reply
             except OSError:
                 pass
-        self._close_all()
+        # Only this connection ends. The mount may have another connection, which carries its session.
+        for end in source, sink:
+            with suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
 
     def _rewrite_request(self, frame):
         xid, op = struct.unpack(">ii", frame[:8])
