@@ -6,8 +6,8 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
-                                                    fleet sizing follow rollout publish directories locks secured shells tree
-                                                    ensembles outages;
+                                                    fleet sizing eviction follow rollout publish directories locks secured
+                                                    shells tree ensembles outages;
                                                     all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
@@ -27,6 +27,7 @@ from capacity import bench_capacity
 from crowds import bench_crowds
 from directories import bench_directories
 from ensembles import bench_ensembles
+from eviction import bench_eviction
 from fleet import bench_fleet
 from follow import bench_follow
 from idle import require_idle
@@ -102,6 +103,7 @@ PARTS = {
     "trips": bench_trips,
     "fleet": on_servers(packaged, bench_fleet),
     "sizing": bench_sizing,
+    "eviction": bench_eviction,
     "follow": bench_follow,
     "rollout": bench_rollout,
     "publish": bench_publish,

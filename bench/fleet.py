@@ -7,11 +7,12 @@ import time
 from pathlib import Path
 from typing import Any
 
+from harness import rawzk as z
 from harness.bench import Bench
 from harness.inotify import Inotify
 from harness.mounts import Mount
 from harness.servers import Server
-from harness.waiting import NO_SERVER, wait_for
+from harness.waiting import wait_for
 from programs import create_children, say
 from traffic import Connections, watches
 
@@ -105,18 +106,19 @@ def bench_changes(fleet: Fleet, flag: str, change: Any) -> dict[str, float]:
 
 
 def bench_return(fleet: Fleet) -> dict[str, float]:
-    """The server is killed and started again."""
+    """Kills the server, and measures from its start until every mount has announced a new write. Counting the connections
+    would not do, because a server accepts them long before it has restored their watches."""
     before, count = fleet.connections.total(), len(fleet.mounts)
+    heard = len(fleet.heard("CLOSE_WRITE")) + count
     fleet.server.kill9()
-    fleet.server.start()
     begin = time.monotonic()
-    alive = "num_alive_connections\t"
-    wait_for(
-        "all are back",
-        lambda: int(fleet.server.four_letter("mntr").partition(alive)[2].split()[0]) >= count,
-        ignoring=[*NO_SERVER, IndexError],
-    )
-    back = time.monotonic() - begin
+    fleet.server.start()
+    with fleet.server.raw() as conn:
+        conn.ok(z.SET_DATA, z.set_body("/d/n0", b"after the restart"))
+        conn.call(z.CLOSE)
+    wait_for("all have heard", lambda: len(fleet.heard("CLOSE_WRITE")) >= heard)
+    back = max(seen.at for seen in fleet.heard("CLOSE_WRITE")) - begin
+    assert all(mount.read("d/n0") == b"after the restart" for mount in fleet.mounts)
     time.sleep(3)  # the watches of single files are removed later, over some minutes
     server_us = processor_us(fleet.server.process.pid)
     passed = fleet.connections.total() - before

@@ -211,7 +211,7 @@ def fleet_text(fleet):
         ("... the daemon's CPU time, us", "create", "mount_us", "{:,.0f}"),
         ("... its event helper's, us", "create", "helper_us", "{:,.0f}"),
         ("... until the last watcher is notified, ms", "create", "all_told_ms", "{:,.1f}"),
-        ("the server is killed and started: until all have reconnected, ms", "return", "ms", "{:,.0f}"),
+        ("the server is killed: from its start until every mount shows a new write, ms", "return", "ms", "{:,.0f}"),
         ("... bytes", "return", "bytes", "{:,.0f}"),
         ("... the server's CPU time, us", "return", "server_us", "{:,.0f}"),
     ]
@@ -240,6 +240,18 @@ def sizing_text(sizes):
     ]
     head = ["daemon and helper", "requests", "CPU time, s", "elapsed, s", "peak memory, MB", "memory afterwards, MB"]
     return table(head, rows) + "\nA burst creates a tenth as many znodes as the tree has. Memory is the daemon's.\n"
+
+
+def eviction_text(sizes):
+    def row(znodes, before_mb, walked_mb, evicted_mb, longest_read_ms):
+        kept = (evicted_mb - before_mb) / (walked_mb - before_mb)
+        memory = [f"{mb:,.0f}" for mb in (before_mb, walked_mb, evicted_mb)]
+        return [f"{int(znodes):,} znodes", *memory, f"{kept * 100:.0f}", f"{longest_read_ms:,.0f}"]
+
+    head = ["the daemon's memory", "before `find`, MB", "after `find`, MB", "after the eviction, MB"]
+    head += ["share of the growth that is kept, %", "longest read meanwhile, ms"]
+    rows = [row(znodes, **figures) for znodes, figures in sizes.items()]
+    return table(head, rows) + "\nA job under `zkfsctl lock` kept running through each walk and eviction.\n"
 
 
 def ensembles_text(result):
@@ -271,6 +283,7 @@ SECTIONS = [
     ("trips", "Across a network", trips_text),
     ("fleet", "A hundred mounts", fleet_text),
     ("sizing", "Large mounts", sizing_text),
+    ("eviction", "Memory after an eviction", eviction_text),
     ("follow", "From a save to the reload", describe_follow),
     ("rollout", "What a rollout costs", describe_rollout),
     ("publish", "What publishing costs", describe_publish),

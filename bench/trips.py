@@ -55,8 +55,12 @@ def walk(top: str, op: int) -> list[Burst]:
     return [reads(z.GET_CHILDREN, [top]), reads(z.GET_CHILDREN, dirs(top)), reads(op, files(top))]
 
 
-def jobs(source: Path) -> dict[str, Job]:
-    """They run in this order, and leave the tree as it was."""
+def jobs(source: Path, new_name: str) -> dict[str, Job]:
+    """The jobs run in this order. They leave the tree as it was, except for the copies whose names end in new_name."""
+    edited = [f"{folder}/f0" for folder in dirs("/raw")]
+    edits = [reads(z.GET_DATA, edited), [(z.SET_DATA, z.set_body(path, b"edited\n")) for path in edited]]
+    synced = f"/raw-{new_name}"
+    new_files = creates([synced, *dirs(synced)[:10]], files(synced)[:100])
     deletes: Burst = [(z.DELETE, z.versioned(path)) for path in [*files("/raw"), *dirs("/raw"), "/raw"]]
     entry: Burst = [(z.CREATE, z.create_body("/queue/lock-", flags=EPHEMERAL_SEQUENTIAL))]
     return {
@@ -65,6 +69,8 @@ def jobs(source: Path) -> dict[str, Job]:
         "`grep -r`": Job("grep -r value tree", walk("/tree", z.GET_DATA)),
         "`tar`": Job("tar c tree | cat", walk("/tree", z.GET_DATA)),
         "`cp -r` into the mount": Job(f"cp -r {source} copy", [creates(["/raw", *dirs("/raw")], files("/raw"))]),
+        "`rsync -r` of 100 new files": Job(f"rsync -r {source}/d? {new_name}", [new_files]),
+        "`sed -i` on 100 files": Job("sed -i s/value/edited/ $(seq -f copy/d%g/f0 0 99)", edits),
         "`rm -r`": Job("rm -r copy", [*walk("/raw", z.EXISTS), deletes]),
         "first `flock`": Job("flock f true", [entry + reads(z.GET_CHILDREN, ["/queue"])], "cat f", False),
     }
@@ -147,7 +153,7 @@ def bench_trips(bench: Bench) -> dict[str, Any]:
     try:
         send(server.raw(), [creates(folders, paths)])
         for ms in RTTS_MS:
-            for title, job in jobs(source).items():
+            for title, job in jobs(source, f"synced-{ms}").items():
                 say(f"{title}, {ms} ms")
                 row = {"mount": on_mount(bench, server, ms / 1000, job), "client": on_client(server, ms / 1000, job)}
                 if job.has_sshfs:
