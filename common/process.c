@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -64,6 +65,24 @@ bool process_read(pid_t pid, const char *file, char *out, size_t size)
     return pid > 0 && is_proc_ours() && read_text(path, out, size) > 0;
 }
 
+char *process_read_whole(pid_t pid, const char *file)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, file);
+    FILE *stream = pid > 0 && is_proc_ours() ? fopen(path, "re") : NULL;
+    if (!stream) {
+        return NULL;
+    }
+    char *text = NULL;
+    size_t size = 0;
+    if (getdelim(&text, &size, '\0', stream) <= 0 || ferror(stream)) {
+        free(text);
+        text = NULL;
+    }
+    fclose(stream);
+    return text;
+}
+
 pid_t process_of_thread(pid_t thread)
 {
     char text[512];
@@ -76,27 +95,44 @@ pid_t process_of_thread(pid_t thread)
  * space after each group. */
 bool process_is_in_group(pid_t pid, gid_t group)
 {
-    static const char label[] = "Groups:\t";
-    char path[64];
-    char wanted[16];
-    snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-    snprintf(wanted, sizeof(wanted), " %u ", (unsigned)group);
-    FILE *status = pid > 0 && is_proc_ours() ? fopen(path, "re") : NULL;
-    if (!status) {
-        return false;
-    }
-    char *line = NULL;
-    size_t size = 0;
+    static const char label[] = "\nGroups:\t";
+    char *status = process_read_whole(pid, "status");
+    char *groups = status ? strstr(status, label) : NULL;
     bool is_member = false;
-    while (getline(&line, &size, status) > 0) {
-        if (strncmp(line, label, strlen(label)) == 0) {
-            line[strlen(label) - 1] = ' ';
-            is_member = strstr(line, wanted) != NULL;
-        }
+    if (groups) {
+        char wanted[16];
+        snprintf(wanted, sizeof(wanted), " %u ", (unsigned)group);
+        groups += strlen(label) - 1;
+        groups[0] = ' ';
+        groups[strcspn(groups, "\n")] = '\0';
+        is_member = strstr(groups, wanted) != NULL;
     }
-    free(line);
-    fclose(status);
+    free(status);
     return is_member;
+}
+
+/* Any process has all capabilities in a user namespace of its own, but they do not apply to the
+ * files of users that the namespace does not map. A kernel without user namespaces has no maps. */
+static bool maps_users_as_we_do(pid_t pid)
+{
+    char *ours = process_read_whole(getpid(), "uid_map");
+    char *theirs = process_read_whole(pid, "uid_map");
+    bool is_same = ours ? theirs && strcmp(ours, theirs) == 0 : !theirs;
+    free(ours);
+    free(theirs);
+    return is_same;
+}
+
+bool process_overrides_permissions(pid_t pid)
+{
+    static const char label[] = "\nCapEff:\t";
+    const unsigned long long needed =
+        1 << CAP_CHOWN | 1 << CAP_DAC_OVERRIDE | 1 << CAP_FOWNER | 1 << CAP_FSETID;
+    char status[4096];
+    const char *line =
+        process_read(pid, "status", status, sizeof(status)) ? strstr(status, label) : NULL;
+    return line && (strtoull(line + strlen(label), NULL, 16) & needed) == needed &&
+           maps_users_as_we_do(pid);
 }
 
 bool process_is_alive(pid_t pid)

@@ -22,10 +22,16 @@ enum { PROCESS_LINE_BYTES = 512 };
  * missing CAP_SYS_PTRACE hides the file, or if /proc belongs to another PID namespace.
  */
 bool process_read(pid_t pid, const char *file, char *out, size_t size);
+/* Returns all of /proc/PID/FILE as a string that the caller frees, or NULL if the file is
+ * unavailable or empty. */
+char *process_read_whole(pid_t pid, const char *file);
 /* Returns the pid of the process that the thread belongs to, or 0 if /proc does not show it. */
 pid_t process_of_thread(pid_t thread);
 /* Returns true if /proc shows `group` among the process's supplementary groups. */
 bool process_is_in_group(pid_t pid, gid_t group);
+/* Returns true if /proc shows that the process may ignore and change the modes and owners of files,
+ * as root normally may. Capabilities count only if the process maps user ids as we do. */
+bool process_overrides_permissions(pid_t pid);
 /* Returns true if the process exists, and false for the pid 0. This works without /proc. */
 bool process_is_alive(pid_t pid);
 /* Returns true if the process's name in /proc/PID/comm equals name. */

@@ -117,6 +117,9 @@ const char *say_reason(int err)
         return "the directory changes faster than it can be read as one version";
     case CTL_ENOUPDATE:
         return "the mount's daemon is too old to publish a directory; upgrade it to 0.6.0 or later";
+    case CTL_ECONFINED:
+        return "something is mounted below the directory or its parent, or the mount's daemon "
+               "cannot see this process in /proc; the daemon's log says which";
     case CTL_EREQUEST:
         return "the directory does not fit one ZooKeeper request, which is about 1 MB by default";
     case CTL_ENAME:

@@ -281,6 +281,8 @@ static int translate_refusal(int err)
         return -CTL_EREQUEST;
     case EINVAL:
         return -CTL_ENAME;
+    case EOPNOTSUPP:
+        return -CTL_ECONFINED;
     default:
         return err;
     }

@@ -103,6 +103,9 @@ enum caller {
     CALLER_STOPS,
 };
 
+/* Says whether a process has something mounted below a directory of the tree. */
+enum submounts { SUBMOUNTS_UNKNOWN, SUBMOUNTS_NONE, SUBMOUNTS_SOME };
+
 /* The facts that the core can look up in /proc about the thread proc_query.thread. The result of a
  * query is stored in proc_query.found. Unless noted otherwise, a boolean result is false if the
  * daemon cannot see the thread. */
@@ -129,6 +132,8 @@ enum proc_query_kind {
     PROC_QUERY_IS_TRUNCATE,    /* whether the thread's current system call is truncate(2) */
     PROC_QUERY_EDITS_IN_PLACE, /* whether the thread's command line has the option -i.tmp */
     PROC_QUERY_IS_IN_GROUP,    /* whether proc_query.group is a supplementary group of the thread */
+    PROC_QUERY_IS_PRIVILEGED,  /* whether the thread has root's capabilities over files */
+    PROC_QUERY_SUBMOUNTS,      /* the enum submounts value for the directory proc_query.dir */
     PROC_QUERY_COUNT,
 };
 
@@ -139,6 +144,9 @@ struct proc_query {
     pid_t thread;
     pid_t opener;
     gid_t group;
+    /* A directory's path from the root of the mount, with the names that the kernel knows. The
+     * string is borrowed until the query is done. */
+    const char *dir;
     /* The file's inode number. A path could not identify the file, because paths differ inside a
      * container. */
     uint64_t st_ino;

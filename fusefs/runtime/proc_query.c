@@ -8,6 +8,7 @@
 #include "fusefs/runtime/descriptor.h"
 #include "fusefs/runtime/replacer.h"
 #include "fusefs/runtime/runtime.h"
+#include "fusefs/runtime/submounts.h"
 #include "fusefs/runtime/worker_pool.h"
 
 static int64_t find_offset(struct proc_query *p)
@@ -52,6 +53,10 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return replacer_edits_in_place(p->thread);
     case PROC_QUERY_IS_IN_GROUP:
         return process_is_in_group(p->thread, p->group);
+    case PROC_QUERY_IS_PRIVILEGED:
+        return process_overrides_permissions(p->thread);
+    case PROC_QUERY_SUBMOUNTS:
+        return submounts_look(p->thread, fs->mountpoint, p->dir);
     default:
         return 0;
     }

@@ -7,6 +7,7 @@
 
 #include "common/process.h"
 #include "common/xalloc.h"
+#include "fusefs/runtime/submounts.h"
 #include "tests/simfs/calls.h"
 #include "tests/simfs/device.h"
 #include "tests/simfs/fiber.h"
@@ -93,6 +94,20 @@ bool process_is_in_group(pid_t pid, gid_t group)
     (void)pid;
     (void)group;
     return false;
+}
+
+/* The simulated processes keep the capabilities of their users. */
+bool process_overrides_permissions(pid_t pid)
+{
+    return find(pid);
+}
+
+/* The simulated processes have nothing mounted inside the tree. */
+enum submounts submounts_look(pid_t thread, const char *mountpoint, const char *dir)
+{
+    (void)mountpoint;
+    (void)dir;
+    return find(thread) ? SUBMOUNTS_NONE : SUBMOUNTS_UNKNOWN;
 }
 
 bool process_is_alive(pid_t pid)

@@ -7,6 +7,7 @@
 #include "client/base/acl_text.h"
 #include "client/base/errno_map.h"
 #include "common/log.h"
+#include "fusefs/core/base/alias.h"
 #include "fusefs/core/base/in_doubt.h"
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/value.h"
@@ -33,6 +34,7 @@ struct update {
      * file do not change this copy. */
     struct value *text;
     struct update_user user;
+    char *shown_dir; /* owned; the path of the control file's directory, as the kernel knows it */
     struct update_plan plan;
     size_t pending; /* reads in flight, plus one while they are being sent */
     int tries;
@@ -63,6 +65,7 @@ static void update_end(struct update *u, struct update_fault fault)
     }
     reply_err(&u->r, fault.err);
     update_plan_fini(&u->plan);
+    free(u->shown_dir);
     value_unref(u->text);
     handle_unref(u->handle);
     free(u);
@@ -245,6 +248,8 @@ static void read_nodes(struct update *u)
     end_read(u);
 }
 
+/* ---- the caller ------------------------------------------------------------------------------ */
+
 static void on_group_known(void *arg, const struct proc_query *query)
 {
     struct update *u = arg;
@@ -254,17 +259,12 @@ static void on_group_known(void *arg, const struct proc_query *query)
     read_nodes(u);
 }
 
-/* Finds out whose permissions apply, and then starts the reads. A team usually shares a directory
- * through a supplementary group, which only /proc shows. If /proc hides the caller, the group
- * grants nothing. */
-static void identify_user(struct update *u)
+/* A team usually shares a directory through a supplementary group, which only /proc shows. */
+static void find_shared_group(struct update *u)
 {
     struct core *core = u->r.core;
-    const struct opener *opener = &u->handle->opener;
     gid_t group = posix_shown(core, inode_owner(u->handle->inode)).gid;
-    u->user = (struct update_user){ opener->uid, opener->gid, opener->gid, u->r.thread };
-    bool may_matter = core->options->posix && opener->uid != 0 && opener->gid != group;
-    if (may_matter && u->r.uid == opener->uid) {
+    if (!u->user.is_privileged && u->user.gid != group) {
         const struct proc_query query = { .kind = PROC_QUERY_IS_IN_GROUP,
                                           .thread = u->r.thread,
                                           .group = group };
@@ -272,6 +272,60 @@ static void identify_user(struct update *u)
     } else {
         read_nodes(u);
     }
+}
+
+static void on_privileges_known(void *arg, const struct proc_query *query)
+{
+    struct update *u = arg;
+    u->user.is_privileged = query->found;
+    find_shared_group(u);
+}
+
+/* Finds out whose permissions apply, and then starts the reads. The permissions are those of the
+ * user who opened the file. That user's groups and capabilities count only if /proc shows them for
+ * a caller of the same user. */
+static void identify_user(struct update *u)
+{
+    const struct opener *opener = &u->handle->opener;
+    u->user = (struct update_user){
+        .uid = opener->uid, .gid = opener->gid, .shared_gid = opener->gid, .thread = u->r.thread
+    };
+    if (!u->r.core->options->posix || u->r.uid != opener->uid) {
+        read_nodes(u);
+    } else if (opener->uid == 0) {
+        const struct proc_query query = { .kind = PROC_QUERY_IS_PRIVILEGED, .thread = u->r.thread };
+        action_proc_query(u->r.core, query, on_privileges_known, u);
+    } else {
+        find_shared_group(u);
+    }
+}
+
+static void on_submounts_known(void *arg, const struct proc_query *query)
+{
+    struct update *u = arg;
+    if (query->found == SUBMOUNTS_NONE) {
+        identify_user(u);
+    } else if (!request_is_open(&u->r)) {
+        update_end(u, (struct update_fault){ .err = EINTR });
+    } else {
+        const char *reason = query->found == SUBMOUNTS_SOME
+                                 ? "the caller has something mounted below the directory"
+                                 : "the daemon cannot see the caller's mounts in /proc";
+        update_end(u, (struct update_fault){ EOPNOTSUPP, 0, reason });
+    }
+}
+
+/* The kernel has checked only the path of .zk/update. A list could therefore change entries that a
+ * mount below the directory hides from the caller, or makes read-only. This function continues only
+ * if the caller is known to have no such mount. */
+static void check_submounts(struct update *u)
+{
+    struct core *core = u->r.core;
+    u->shown_dir = alias_show_path(inode_owner(u->handle->inode)->path, core->options->name_max);
+    const struct proc_query query = { .kind = PROC_QUERY_SUBMOUNTS,
+                                      .thread = u->r.thread,
+                                      .dir = u->shown_dir };
+    action_proc_query(core, query, on_submounts_known, u);
 }
 
 /* ---- the file's operations ------------------------------------------------------------------- */
@@ -303,7 +357,7 @@ static void update_fsync(struct request *r, struct handle *h)
     }
     u->handle = handle_ref(h);
     u->text = text;
-    identify_user(u);
+    check_submounts(u);
 }
 
 /* Handles a write to .zk/update by appending the bytes, regardless of the file offset. This ensures

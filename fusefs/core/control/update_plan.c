@@ -127,6 +127,9 @@ struct update_fault update_plan_init(struct update_plan *plan, struct core *core
 
 void update_plan_fini(struct update_plan *plan)
 {
+    if (!plan->core) {
+        return;
+    }
     htable_fini(&plan->by_path);
     while (!list_is_empty(&plan->nodes)) {
         struct update_node *node =
@@ -149,12 +152,12 @@ static struct metadata metadata_of(const struct update_plan *plan, const struct 
                            node->kind == INODE_DIR);
 }
 
-/* Returns true if no mode needs to be checked for this user. That is the case for root. It is also
- * the case without the option posix: all entries then have the same owner and permissions as
- * .zk/update, and the kernel has already checked that file. */
+/* Returns true if no mode needs to be checked for this user. That is the case for a privileged
+ * user. It is also the case without the option posix: all entries then have the same owner and
+ * permissions as .zk/update, and the kernel has already checked that file. */
 static bool is_unrestricted(const struct update_plan *plan)
 {
-    return plan->user.uid == 0 || !plan->core->options->posix;
+    return plan->user.is_privileged || !plan->core->options->posix;
 }
 
 static bool is_owner(const struct update_plan *plan, const struct update_node *node)
@@ -359,8 +362,8 @@ static struct update_fault choose_metadata(const struct update_plan *plan,
                           .uid = item->has_owner ? item->uid : plan->user.uid,
                           .gid = item->has_owner ? item->gid : inherited_gid };
     bool is_own_group =
-        plan->user.uid == 0 || m.gid == plan->user.gid || m.gid == plan->user.shared_gid;
-    if ((plan->user.uid != 0 && m.uid != plan->user.uid) ||
+        plan->user.is_privileged || m.gid == plan->user.gid || m.gid == plan->user.shared_gid;
+    if ((!plan->user.is_privileged && m.uid != plan->user.uid) ||
         (!is_own_group && m.gid != inherited_gid)) {
         return fault_of(EPERM, "this user may not give the entry that owner or group");
     }

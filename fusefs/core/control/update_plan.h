@@ -30,6 +30,7 @@ struct update_user {
      * that group. Otherwise it equals gid. The mount knows no other supplementary group. */
     gid_t shared_gid;
     pid_t thread;
+    bool is_privileged; /* the user is root, and is known to have root's capabilities */
 };
 
 enum update_presence {
@@ -88,6 +89,7 @@ struct update_plan {
 struct update_fault update_plan_init(struct update_plan *plan, struct core *core,
                                      struct update_user user, const char *dir, const char *text,
                                      size_t len);
+/* Frees what the plan owns. A plan that is still all zeros owns nothing. */
 void update_plan_fini(struct update_plan *plan);
 
 /* Checks the requested changes against the state of their znodes, and fills in plan->steps with the

@@ -120,7 +120,7 @@ bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wante
     unsigned granted = uid == m.uid   ? m.mode >> 6
                        : gid == m.gid ? m.mode >> 3
                                       : m.mode >> 3 & m.mode;
-    return uid == 0 || (granted & wanted) == wanted;
+    return (granted & wanted) == wanted;
 }
 
 /* Returns true if the file's mode lets the caller open the file with these flags, whatever the
@@ -130,7 +130,7 @@ static bool surely_allows(const struct request *r, const struct inode *inode, in
     int access = flags & O_ACCMODE;
     bool writes = access != O_RDONLY || (flags & O_TRUNC);
     unsigned wanted = (access != O_WRONLY ? S_IROTH : 0) | (writes ? S_IWOTH : 0);
-    return posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
+    return r->uid == 0 || posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
 /* The kernel discards the attributes in a reply if the request overlaps an invalidation. It then

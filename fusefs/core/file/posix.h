@@ -40,7 +40,7 @@ struct metadata posix_for_new(struct core *core, const struct op *op, const stru
 void posix_note_ignored(struct core *core, const char *path, const char *name, unsigned mode);
 
 /* Returns true if the mode grants this user the wanted permissions (given as S_IRWXO bits),
- * whatever the user's supplementary groups are. */
+ * whatever the user's supplementary groups are. Root is treated like any other user. */
 bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wanted);
 
 /* Returns true if the kernel may have allowed this open because it has cached an outdated mode. The

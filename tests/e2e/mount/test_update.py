@@ -8,6 +8,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk
+from harness.ctl import ZKFSCTL
 from harness.files import fails_with, mode
 from harness.pages import read_blocks
 from harness.servers import NEVER_MS
@@ -61,7 +62,7 @@ def tree(bench, zk):
         zk.create(f"/d/{name}", b"old")
 
 
-@pytest.mark.settings
+@pytest.mark.settings("host", "user", "page_cache")
 @pytest.mark.apache_old
 def test_list_is_one_transaction_that_every_watcher_sees(tree, mount, new_mount, zk):
     hosts = [mount, new_mount("other")]
@@ -189,6 +190,48 @@ def test_one_new_subtree_needs_only_the_right_to_create(mount, zk):
     assert (zk.get("/d/top/f")[0], zk.exists("/d").version) == (b"x", 0)
 
 
+def result_of(bench, directory, prefix, *items):
+    """Applies a list by a shell command that begins with the prefix, and returns "applied" or the text of the error."""
+    bench.path("list").write_bytes(text_of(*items))
+    command = f"cd {directory} && {prefix} dd of=.zk/update conv=fsync status=none <{bench.path('list')}"
+    done = bench.run(["sh", "-c", command], check=False)
+    return done.stderr.strip().rpartition(": ")[2] if done.returncode else "applied"
+
+
+@pytest.mark.parametrize("protected", ["sub", "sub/b"])
+def test_list_does_not_reach_past_a_read_only_mount(bench, tree, mount, zk, protected):
+    """A sandbox protects a part of a writable directory in this way, as ReadOnlyPaths= does."""
+    path = mount / "d" / protected
+    sandbox = f"""unshare -m sh -c 'mount -o bind,ro {path} {path} && exec "$@"' sh"""
+    before = state(zk)
+    assert result_of(bench, mount / "d", sandbox, put("set any", "sub/b", b"x")) == os.strerror(errno.EOPNOTSUPP)
+    assert "the caller has something mounted below the directory" in mount.process.log()
+    bench.path("source").mkdir()
+    bench.path("source/a").write_text("new")
+    published = bench.run(f"{sandbox} {ZKFSCTL} publish source {mount / 'd'}", shell=True, check=False)
+    assert published.returncode == 69 and "something is mounted below the directory" in published.stderr
+    assert state(zk) == before
+    assert result_of(bench, mount / "d/empty.d", sandbox, "mkdir 0755 x") == "applied"
+
+
+@pytest.mark.settings("pid-namespace")
+def test_list_of_a_caller_whose_mounts_are_unknown_is_refused(tree, mount, zk):
+    fails_with(errno.EOPNOTSUPP, apply, mount / "d", "delete any a")
+    assert "the daemon cannot see the caller's mounts" in mount.process.log()
+    assert zk.exists("/d/a")
+
+
+@pytest.mark.parametrize("prefix", ["setpriv --bounding-set=-all --inh-caps=-all", "unshare --map-root-user"])
+def test_root_without_its_capabilities_is_an_ordinary_user(bench, tree, new_mount, prefix):
+    d = new_mount(options=["posix", "allow_other"]) / "d"
+    os.chown(d / "sub", USER, USER)
+    (d / "sub").chmod(0o700)
+    assert result_of(bench, d, prefix, "delete any sub/b") == os.strerror(errno.EACCES)
+    assert result_of(bench, d, prefix, f"owner {USER} {USER}", "mkdir 0755 x") == os.strerror(errno.EPERM)
+    assert result_of(bench, d, prefix, "delete any a") == "applied"
+    assert result_of(bench, d, "", "delete any sub/b") == "applied"
+
+
 def test_user_can_do_no_more_than_by_ordinary_calls(bench, tree, new_mount, zk):
     mount = new_mount(options=["posix", "allow_other"])
     d = mount / "d"
@@ -202,10 +245,7 @@ def test_user_can_do_no_more_than_by_ordinary_calls(bench, tree, new_mount, zk):
         os.chown(d / name, USER, USER)
 
     def result(*items, groups="--clear-groups"):
-        bench.path("list").write_bytes(text_of(*items))
-        as_user = f"setpriv --reuid {USER} --regid {USER} {groups}"
-        done = bench.run(["sh", "-c", f"cd {d} && {as_user} dd of=.zk/update conv=fsync status=none <{bench.path('list')}"], check=False)
-        return done.stderr.strip().rpartition(": ")[2] if done.returncode else "applied"
+        return result_of(bench, d, f"setpriv --reuid {USER} --regid {USER} {groups}", *items)
 
     before = state(zk)
     refusals = [
