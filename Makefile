@@ -172,7 +172,7 @@ deb: ## install what is missing, build, make the Debian packages zkserver, zkfs 
 run: ## install what is missing, build, mount at MNT=./mnt; ZK=host:2181 mounts that ensemble, with -o posix only if POSIX=1
 	@scripts/check-machine run
 	@scripts/deps build run
-	@IS_INNER=yes $(MAKE) --no-print-directory -s all
+	@IS_INNER=yes scripts/show-build $(MAKE) --no-print-directory -s all
 	@MNT='$(MNT)' ZK='$(ZK)' POSIX='$(POSIX)' scripts/run
 
 stop: ## unmount MNT=./mnt and end its daemon and server
