@@ -13,6 +13,8 @@ from .suites import MARKED_DIRECTORIES, NEED_A_REASON, SUITES, suites_of
 NEED_SERVERS = {"APACHE_CLASSPATH", "apaches_shell", "Realm"}
 # {FILE::FUNCTION: the pattern of its slow cases}
 SLOWEST = dict(re.findall(r"^(\S+::\w+) ?(.*)", (REPO / "tests/e2e/slowest.txt").read_text(), re.M))
+# Each entry is FILE::FUNCTION.
+THOROUGH = set(re.findall(r"^\S+::\w+", (REPO / "tests/e2e/thorough.txt").read_text(), re.M))
 
 
 def pytest_addoption(parser):
@@ -61,6 +63,8 @@ def pytest_itemcollected(item):
     function, _, case = item.nodeid.partition("[")
     if function in SLOWEST and re.match(SLOWEST[function], case) and not item.get_closest_marker("no_sanitizer"):
         item.add_marker("slow")
+    if function in THOROUGH:
+        item.add_marker("thorough")
 
 
 def suites_with(item):

@@ -18,7 +18,8 @@ def is_own(marks: Set[str]) -> bool:
     return not marks & (RELEASE_ONLY | {"apache"})
 
 
-def is_quick(marks: Set[str]) -> bool:
+def is_on_release_build(marks: Set[str]) -> bool:
+    """Whether CI runs the test on the release build, either in make test or in make check-ci."""
     return is_own(marks) and not marks & {"slow", "programs"}
 
 
@@ -27,7 +28,8 @@ def is_apache(marks: Set[str]) -> bool:
 
 
 SUITES: Dict[str, Callable[[Set[str]], bool]] = {
-    "quick": is_quick,
+    "quick": lambda m: is_on_release_build(m) and "thorough" not in m,
+    "thorough": lambda m: is_on_release_build(m) and "thorough" in m,
     "asan": lambda m: is_own(m) and "no_sanitizer" not in m,
     "tsan": lambda m: is_own(m) and "threads" in m and not m & {"no_sanitizer", "no_tsan"},
     "apache-ci": lambda m: is_apache(m) and "apache_ci" in m and "no_sanitizer" not in m,
@@ -35,7 +37,7 @@ SUITES: Dict[str, Callable[[Set[str]], bool]] = {
     "apache-versions": lambda m: "apache_versions" in m and not m & RELEASE_ONLY,
     **{f"apache-versions:{v}": lambda m: is_apache(m) and "apache_old" in m for v in OLD_VERSIONS},
     "tree-watch": lambda m: is_own(m) and "watches" in m,
-    "old-kernel": lambda m: is_quick(m) and "old_kernel" in m,
+    "old-kernel": lambda m: is_on_release_build(m) and "old_kernel" in m,
     "interop": lambda m: "interop" in m,
     "applications": lambda m: "applications" in m and "curator" not in m,
     "applications:curator": lambda m: "applications" in m and "curator" in m,

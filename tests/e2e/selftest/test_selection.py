@@ -4,7 +4,7 @@ import pytest
 
 from harness.bench import REPO
 from harness.inner_run import run_alone
-from harness.selection import SLOWEST
+from harness.selection import SLOWEST, THOROUGH
 from harness.suites import suites_of
 
 pytestmark = pytest.mark.slow
@@ -27,9 +27,15 @@ def test_unmarked_test_runs_in_make_test_and_under_asan():
     assert suites_of([]) == ["quick", "asan"]
 
 
-def test_the_slowest_tests_exist():
-    assert SLOWEST
-    for file, function in (name.split("::") for name in SLOWEST):
+def test_thorough_test_still_runs_on_the_release_build():
+    assert suites_of(["thorough"]) == ["thorough", "asan"]
+    assert suites_of(["thorough", "no_sanitizer", "old_kernel"]) == ["thorough", "old-kernel"]
+
+
+@pytest.mark.parametrize("listed", [SLOWEST, THOROUGH], ids=["slowest", "thorough"])
+def test_the_listed_tests_exist(listed):
+    assert listed
+    for file, function in (name.split("::") for name in listed):
         assert f"\ndef {function}(" in (REPO / "tests/e2e" / file).read_text(), function
 
 
