@@ -75,6 +75,23 @@ static void test_E10_the_learner_joins_the_round_and_counts_no_failure(void **st
     fini(&f);
 }
 
+/* A winner that cannot open its quorum port steps down at once, and wins again. Only a learner
+ * that keeps dialling reaches its deadline, and then votes for another server. */
+static void test_E10_a_winner_that_keeps_stepping_down_is_given_up(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_third(&f);
+    int64_t round = 3;
+    for (; f.z.election.avoided_sid != 3 && round < 3 * LONG_TICKS; round++) {
+        hear_vote(&f, 3, 3, round);
+        tick(&f, FINALIZE_MS + TICK_MS);
+    }
+    assert_int_equal(f.z.election.avoided_sid, 3);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
 static void test_E13_a_learner_dials_until_sync_limit(void **state)
 {
     (void)state;
@@ -299,6 +316,7 @@ int main(void)
         cmocka_unit_test(
             test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round),
         cmocka_unit_test(test_E10_the_learner_joins_the_round_and_counts_no_failure),
+        cmocka_unit_test(test_E10_a_winner_that_keeps_stepping_down_is_given_up),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
