@@ -38,7 +38,7 @@ groups:
         expr: serving_alone == 1
         for: 1m
         labels:
-          severity: critical
+          severity: warning # the metric is also 1 for a server that was deliberately made the only member
         annotations:
           summary: The server {{ $labels.instance }} serves the data of an ensemble without the other members.
           description: Put the server.N lines back into its zoo.cfg. If the other members are gone for good, run zkserver force-members.
