@@ -57,11 +57,33 @@ def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
     zk.delete(zk.create("/imported/gone"))
     zk.create("/owned", b"", acl=zk.get_acls("/conf")[0])
     zk.delete(zk.create("/owned/gone"))
+    make_idle_parent(zk, "/chowned", b"{}")
+    os.chown(new_mount("owner", options=["posix"]) / "chowned", 1234, 1234)
+    (mount / "made").mkdir()
+    zk.set("/made", b"{}")
+    zk.delete(zk.create("/made/gone"))
+    mount.write("script", b"#!/bin/sh\n")
+    (mount / "script").chmod(0o755)
     mount = new_mount("later", options=["posix"])
     assert [os.getxattr(mount / name, "user.zk.hasMode") for name in ("conf", "described")] == [b"1", b"0"]
     assert "user.zk.hasMode" not in os.listxattr(mount / "conf")
-    expected = {"conf": 69, "job.lock": 69, "imported": 69, "described": 0, "protected": 0, "owned": 0}
+    expected = {"conf": 69, "job.lock": 69, "imported": 69, "script": 69}
+    expected |= {"described": 0, "protected": 0, "owned": 0, "chowned": 0, "made": 0}
     assert {name: ctl.run("enqueue", mount / name, stdin="x").returncode for name in expected} == expected
+
+
+def test_parent_is_not_refused_for_good_during_an_outage(ctl, tap, new_mount, zk):
+    """The mount has the znode's counters in its cache, but it needs a server to tell whether the znode stores a mode."""
+    make_idle_parent(zk, "/svc", b"{}")
+    mount = new_mount(hosts=tap.hosts, options=["timeout=0.2"])
+    assert mount.read("svc") == b"{}"
+    tap.cut()
+    wait_for("the mount has noticed", lambda: mount.session()["server"] == "-")
+    instance = ctl.start("register", mount / "svc", "here", "--name", "a", "--", "sleep", "1000")
+    wait_for("the attempt has failed", lambda: "svc" in instance.log())
+    tap.mend()
+    wait_for("the instance is listed", lambda: not instance.is_running() or zk.get_children("/svc") == ["a"])
+    assert instance.is_running(), instance.log()
 
 
 @pytest.mark.parametrize("option", ["--directory", "--campaign", "--name=me"])
