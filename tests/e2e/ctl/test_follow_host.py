@@ -160,9 +160,13 @@ def test_follower_without_a_reload_leaves_the_installed_file_untouched(ctl, moun
     assert (target.stat().st_ctime_ns, os.listxattr(target)) == (int(ctl.lines("ctime")[0].replace(".", "")), [])
 
 
-@pytest.mark.parametrize("reload, events", [([], [(".zkfsctl-wake.conf~", {"ATTRIB"})]), (["--", "true"], [("conf", {"ATTRIB"})])], ids=["watched", "reloaded"])
+WAKE_EVENTS = [(".zkfsctl-wake.conf~", {"CREATE", "ISDIR"}), (".zkfsctl-wake.conf~", {"MOVED_FROM", "ISDIR"})]
+
+
+@pytest.mark.parametrize("reload, events", [([], WAKE_EVENTS), (["--", "true"], [("conf", {"ATTRIB"})])], ids=["watched", "reloaded"])
 def test_watcher_of_the_directory_wakes_after_the_verification(bench, ctl, mount, near_state_dir, reload, events):
-    """A path unit misses the install during its job. An event with the target's name would restart other watchers twice."""
+    """A path unit misses the install during its job. The events are those that the working directory has raised before the
+    install, so a watcher that ignores the working directory does not restart its service again."""
     (near_state_dir / "conf").write_text("one")
     mount.write("conf", b"two")
     words = ["follow", mount / "conf", "--to", near_state_dir / "conf", "--group", mount / "group", "--settle", 0, "--timeout", "1h"]
