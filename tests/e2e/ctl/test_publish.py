@@ -344,8 +344,11 @@ def test_chroot_or_link_is_no_other_path(ctl, server, new_mount, zk):
     zk.create("/app/conf", b"old", makepath=True)
     whole, chroot = new_mount(options=["posix"]), new_mount("chroot", hosts=f"{server.hosts}/app", options=["posix"])
     (chroot / "link").symlink_to("conf")
-    ctl.start("follow", chroot / "link", "--to", "a", "--name", "a", "--group", chroot / "rollout")
+    for host, name in ("a", "conf"), ("b", "link"):
+        ctl.start("follow", chroot / name, "--to", host, "--name", host, "--group", chroot / "rollout")
     for value in "one", "two":
-        done = ctl.run("publish", "-", whole / "app/conf", "--group", whole / "app/rollout", "--hosts", 1, stdin=value)
-        assert done.stdout == "a applied\n" and "follows" not in done.stderr
+        done = ctl.run("publish", "-", whole / "app/conf", "--group", whole / "app/rollout", "--hosts", 2, stdin=value)
+        assert sorted(done.stdout.splitlines()) == ["a applied", "b applied"] and "follows" not in done.stderr
     assert b"\nsource ../conf\n" in zk.get("/app/rollout/hosts/a")[0]
+    # A report that named the link's target would be outdated as soon as the link is switched.
+    assert b"\nsource " not in zk.get("/app/rollout/hosts/b")[0]
