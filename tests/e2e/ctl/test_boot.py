@@ -338,6 +338,29 @@ def test_reload_unit_stops_the_stand_in_of_a_failed_unit(fleet, handler):
     host.shut_down()
 
 
+def test_reload_unit_starts_a_unit_whose_rival_is_the_caller_or_has_no_process(fleet):
+    oneshot = "[Service]\nType=oneshot\nExecStart=true\n"
+    units = {
+        "web.service": DAEMON,
+        "backup.service": "[Unit]\nConflicts=web.service\nAfter=web.service\n" + oneshot + "ExecStopPost=zkfs-reload-unit web\n",
+        "early.service": "[Unit]\nConflicts=web.service\n" + oneshot + "RemainAfterExit=yes\n",
+    }
+    host = boot_one(fleet, units)
+    host.run("systemctl start web; systemctl start backup")
+    assert pid_of(host, "web")
+    assert "conflicts with early.service" in host.run("systemctl start early; zkfs-reload-unit web").stderr
+    assert pid_of(host, "web")
+    host.shut_down()
+
+
+def test_reload_unit_does_not_take_a_condition_with_a_specifier_for_unmet(fleet):
+    web = DAEMON + "ConditionPathExists=/%N.conf\nOnFailure=page.service\n"
+    host = boot_one(fleet, {"web.service": web, "page.service": DAEMON + "Conflicts=web.service\n"})
+    host.run("touch /web.conf; systemctl start page; zkfs-reload-unit web")
+    assert pid_of(host, "web") and not pid_of(host, "page")
+    host.shut_down()
+
+
 def test_reload_unit_takes_a_refreshing_unit_for_running(fleet):
     """Debian 12's systemd lacks that state, so a wrapper of systemctl shows it in place of "active"."""
     web = DAEMON + "Requisite=key.service\n[Service]\nExecReload=touch /reloaded\n"
