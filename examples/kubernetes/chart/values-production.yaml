@@ -1,4 +1,5 @@
 # For three nodes or more. Create the Secrets and the claim first: docs/kubernetes.md.
+# A new installation adds values-recommended.yaml after this file.
 server:
   podAntiAffinityPreset: hard
   zoneSpreadPreset: soft

@@ -1,4 +1,4 @@
-# After values-production.yaml, while a running release moves to it: the servers offer logins and TLS, and require neither.
+# Pass this file last while a running release moves to the production values. The servers then offer logins and TLS, and require neither.
 server:
   configuration:
     sslQuorum: false

@@ -1,4 +1,4 @@
-# These defaults suit a trial. For production, start from values-production.yaml and docs/kubernetes.md.
+# These defaults suit a trial. For production, start from values-production.yaml, values-recommended.yaml and docs/kubernetes.md.
 server:
   enabled: true
   image: zkserver:0.5.0
@@ -16,6 +16,19 @@ server:
     requests: {cpu: 500m, memory: 512Mi}
   # Keys of zoo.cfg(5), such as {maxClientCnxns: 200, jute.maxbuffer: 4194304}. Quote "yes" and "no". A change rolls the servers.
   configuration: {}
+  # Leaves the client port out of /zookeeper/config. Otherwise Curator replaces its address with the members' names from that
+  # znode, which resolve only in this namespace. This value cannot be combined with reconfigEnabled. A change rolls the servers.
+  hideMembers: false
+  # The seconds for which a server keeps running after its pod was deleted. With 40, DNS caches learn the address of the pod that
+  # was replaced before it. Kubernetes before 1.34 needs that for a rolling restart. A sole member always waits 5 s.
+  shutdownDelay: 5
+  # The ids of the servers' pods, and of the pods for backups, tests and rollbacks. "" leaves an id to the platform, as OpenShift
+  # requires. The pods read their volumes and certificates through fsGroup. Choose the ids when you install the chart.
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  # An existing ServiceAccount for the same pods.
+  serviceAccountName: ""
   # soft prefers a node for each member. hard requires one, also during a drain.
   podAntiAffinityPreset: soft
   # soft prefers, and hard requires, an even spread over topology.kubernetes.io/zone. Nodes need that label.
@@ -39,9 +52,11 @@ mount:
   hosts: ""
   # Options of zkfs(8), such as [ro] or [layout=dubbo]. allow_other and cache_dir= are always set.
   options: []
-  # The options acl=, gid=, umask= and session_timeout=, unless `options` has them. These survive a later file that replaces that list.
+  # The options acl=, uid=, gid=, umask= and session_timeout=, unless `options` has them. These survive a later file that replaces that list.
   # gid= or umask= there overrides both gid and umask.
   acl: []
+  # The owner of the files. Pods that run as this user can write, and can run chmod, cp -p and tar -x.
+  uid: ""
   gid: ""
   umask: ""
   # In seconds. The servers grant at most their maxSessionTimeout.
@@ -54,6 +69,8 @@ mount:
   exampleReader: false
   # Makes the cluster refuse a second release with the mount. Needs Kubernetes 1.30, and the right to create a ValidatingAdmissionPolicy.
   exclusive: false
+  # An existing ServiceAccount for the mount's pods and their test. On OpenShift, it must be allowed to run privileged pods.
+  serviceAccountName: ""
   # Where the critical classes need a ResourceQuota, as on GKE, name a class of your own, or "" for none.
   priorityClassName: system-node-critical
   # Applications cannot start on a node that these three keys exclude.
@@ -82,6 +99,9 @@ auth:
     serverUsers: ""
     # The login of `helm test`, of zkcli in the servers' pods, and of the mount unless that has a SASL login of its own.
     clientUser: ""
+    # A key of the Secret that holds the name of that user, and overrides clientUser. One update of the Secret then switches both
+    # the user and the password.
+    existingSecretClientUserKey: ""
   quorum:
     enabled: false
     # Has the keys quorum-server-password, for serverUsers, and quorum-learner-password.
@@ -115,6 +135,9 @@ backup:
   keep: 48
   # Takes and removes no backups. You can still fetch them.
   suspend: false
+  # Deletes each job and its log this long after the job has finished. With "", the last three successful jobs and the last failed
+  # job stay. The pods of finished jobs keep the claim data-zk-0 from being deleted.
+  ttlSecondsAfterFinished: ""
   podLabels: {}
   podAnnotations: {}
 
@@ -143,6 +166,8 @@ metrics:
 tests:
   enabled: false
   path: /
+  # Keeps the pods of a successful test until the next test, as `helm test --logs` needs in Helm 3. `helm uninstall` leaves them.
+  keepPods: false
 
 # Names of Secrets.
 imagePullSecrets: []

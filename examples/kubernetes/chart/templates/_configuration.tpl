@@ -49,7 +49,13 @@
   {{- toJson $keys }}
 {{- end }}
 
-{{- /* Those keys as ZOO_CFG_EXTRA, in which spaces separate the lines and kubelet expands $(NAME). */ -}}
+{{- /* Renders "true" if port 2181 accepts only TLS. */ -}}
+{{- define "zkfs.isTlsOnly" }}
+  {{- $keys := include "zkfs.configuration" . | fromJson }}
+  {{- if and ((.Values.tls).client).enabled (ne (get $keys "client.portUnification") "true") }}true{{ end }}
+{{- end }}
+
+{{- /* The further keys of zoo.cfg as ZOO_CFG_EXTRA, in which spaces separate the lines and kubelet expands $(NAME). */ -}}
 {{- define "zkfs.cfgExtra" }}
   {{- $lines := list }}
   {{- range $key, $value := . }}

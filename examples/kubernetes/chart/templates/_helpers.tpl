@@ -44,11 +44,19 @@ metadata:
   {{- include "zkfs.fields" (list (dict "imagePullSecrets" $secrets) (last .)) }}
 {{- end }}
 
-{{- /* The annotations of a pod that is the named hook. */ -}}
+{{- /* The annotations of a pod that is the named hook. Takes (list HOOK KEEPS-POD). */ -}}
 {{- define "zkfs.hook" -}}
-helm.sh/hook: {{ . }}
-helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+helm.sh/hook: {{ first . }}
+helm.sh/hook-delete-policy: before-hook-creation{{ if not (last .) }},hook-succeeded{{ end }}
 helm.sh/hook-output-log-policy: hook-failed
+{{- end }}
+
+{{- /* The ids in the securityContext of every pod that has the server's image. Takes (list SERVER-VALUES INDENT). */ -}}
+{{- define "zkfs.serverIds" }}
+  {{- range $key := list "runAsUser" "runAsGroup" "fsGroup" }}
+    {{- $id := dig $key 1000 (first $) }}
+    {{- if ne (toString $id) "" }}{{ printf "%s: %d" $key (int64 $id) | nindent (last $) }}{{ end }}
+  {{- end }}
 {{- end }}
 
 {{- /* The start of the spec of an auxiliary pod with the server's image. */ -}}
@@ -56,13 +64,11 @@ helm.sh/hook-output-log-policy: hook-failed
 automountServiceAccountToken: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 1000
-  runAsGroup: 1000
-  fsGroup: 1000
+  {{- include "zkfs.serverIds" (list .Values.server 2) }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- include "zkfs.pullSecrets" (list . 0) }}
-{{- include "zkfs.fields" (list (pick .Values.server "nodeSelector" "tolerations") 0) }}
+{{- include "zkfs.fields" (list (pick .Values.server "nodeSelector" "tolerations" "serviceAccountName") 0) }}
 {{- end }}
 
 {{- /* A ResourceQuota may demand all four quantities, and a LimitRange may refuse less. */ -}}
@@ -91,7 +97,12 @@ secret:
 
 {{- /* Takes auth.client. */ -}}
 {{- define "zkfs.clientLoginEnv" -}}
+{{- if .existingSecretClientUserKey -}}
+- name: ZOO_CLIENT_USER
+  valueFrom: {secretKeyRef: {name: {{ quote .existingSecret }}, key: {{ quote .existingSecretClientUserKey }}}}
+{{- else -}}
 - {name: ZOO_CLIENT_USER, value: {{ quote .clientUser }}}
+{{- end }}
 - name: ZOO_CLIENT_PASSWORD
   valueFrom: {secretKeyRef: {name: {{ quote .existingSecret }}, key: client-password}}
 {{- end }}

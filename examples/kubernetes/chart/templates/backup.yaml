@@ -12,6 +12,10 @@ spec:
     spec:
       # A job that cannot be scheduled must fail, or it would block all later ones.
       activeDeadlineSeconds: 1800
+      {{- with .ttlSecondsAfterFinished }}
+      # Even a finished pod keeps the claim data-zk-0 from being deleted.
+      ttlSecondsAfterFinished: {{ int . }}
+      {{- end }}
       template:
         {{- include "zkfs.podMetadata" (list $ "zk-backup" .) | nindent 8 }}
         spec:

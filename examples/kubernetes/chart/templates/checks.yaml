@@ -12,9 +12,10 @@
 
 {{- $client := (.Values.auth).client }}
 {{- $quorum := (.Values.auth).quorum }}
+{{- $userKey := empty ($client).existingSecretClientUserKey | ternary "clientUser" "existingSecretClientUserKey" }}
 {{- /* Each section, whether it needs the servers, and the keys that it needs. */}}
 {{- range list
-      (list "auth.client" $client false "existingSecret" "clientUser")
+      (list "auth.client" $client false "existingSecret" $userKey)
       (list "auth.quorum" $quorum true "existingSecret" "learnerUser")
       (list "tls.client" (.Values.tls).client false "existingSecret")
       (list "tls.quorum" (.Values.tls).quorum true "existingSecret")
@@ -33,7 +34,9 @@
   {{- end }}
 {{- end }}
 
-{{- if and $server.enabled ($client).enabled (not (has $client.clientUser (splitList "," (toString $client.serverUsers)))) }}
+{{- if and $server.enabled ($client).enabled $client.existingSecretClientUserKey (not $client.serverUsers) }}
+  {{- fail "auth.client.enabled needs auth.client.serverUsers" }}
+{{- else if and $server.enabled ($client).enabled (eq $userKey "clientUser") (not (has $client.clientUser (splitList "," (toString $client.serverUsers)))) }}
   {{- fail "auth.client.serverUsers must include auth.client.clientUser" }}
 {{- else if and ($quorum).enabled (not (has $quorum.learnerUser (splitList "," (toString $quorum.serverUsers)))) }}
   {{- fail "auth.quorum.serverUsers must include auth.quorum.learnerUser" }}
@@ -58,6 +61,16 @@
 {{- range $server.extraEnvVars }}
   {{- if has .name (list "ZOO_CFG_EXTRA" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED" "ZOO_DATA_DIR" "ZOO_DATA_LOG_DIR" "ZOO_AUTOPURGE_PURGEINTERVAL") }}
     {{- fail (printf "server.extraEnvVars: leave out %s, which the chart decides; keys of zoo.cfg go into server.configuration" .name) }}
+  {{- end }}
+{{- end }}
+
+{{- if and $server.enabled $server.hideMembers }}
+  {{- $switches := list (get (include "zkfs.configuration" . | fromJson) "reconfigEnabled") }}
+  {{- range $server.extraEnvVars }}
+    {{- if eq .name "ZOO_RECONFIG_ENABLED" }}{{ $switches = append $switches .value }}{{ end }}
+  {{- end }}
+  {{- if regexMatch "(?i)\\b(true|yes|1)\\b" (join " " $switches) }}
+    {{- fail "reconfigEnabled needs a client port in each member's line: set server.hideMembers=false" }}
   {{- end }}
 {{- end }}
 

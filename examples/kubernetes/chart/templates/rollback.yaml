@@ -13,7 +13,7 @@ data:
 ---
 apiVersion: v1
 kind: Pod
-{{ include "zkfs.metadata" (dict "root" $ "name" "zk-rollback-check" "annotations" (include "zkfs.hook" "pre-rollback" | fromYaml)) }}
+{{ include "zkfs.metadata" (dict "root" $ "name" "zk-rollback-check" "annotations" (include "zkfs.hook" (list "pre-rollback" false) | fromYaml)) }}
 spec:
   restartPolicy: Never
   {{- include "zkfs.auxiliaryPod" . | nindent 2 }}

@@ -1,6 +1,6 @@
 {{- /* The pods of `helm test`. They are rendered only for a cluster, since `helm template | kubectl apply` would run them. */ -}}
 {{- if and (.Values.tests).enabled (.Capabilities.APIVersions.Has "apps/v1/DaemonSet") }}
-{{- $hook := include "zkfs.hook" "test" | fromYaml }}
+{{- $hook := include "zkfs.hook" (list "test" .Values.tests.keepPods) | fromYaml }}
 {{- $directory := (.Values.tests).path | default "/" | trimSuffix "/" | replace "$" "$$" | quote }}
 {{- if .Values.server.enabled }}
 apiVersion: v1
@@ -44,6 +44,7 @@ kind: Pod
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
+  {{- include "zkfs.fields" (list (pick .Values.mount "serviceAccountName") 2) }}
   {{- include "zkfs.pullSecrets" (list . 2) }}
   tolerations:
     - operator: Exists

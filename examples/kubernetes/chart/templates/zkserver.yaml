@@ -4,8 +4,16 @@
 {{- $pods := int (add .replicas .observers) }}
 {{- $keys := include "zkfs.configuration" $ | fromJson }}
 {{- $isIdle := ($.Values.diagnosticMode).enabled }}
+{{- $isTlsOnly := include "zkfs.isTlsOnly" $ | eq "true" }}
 {{- /* In a member's line, the TLS port follows the plain one. */}}
-{{- $isTlsOnly := and (($.Values.tls).client).enabled (ne (get $keys "client.portUnification") "true") }}
+{{- $clientPart := $isTlsOnly | ternary ";;2181" ";2181" }}
+{{- if .hideMembers }}
+  {{- /* Curator ignores a member whose line has no client port. */}}
+  {{- $_ := set $keys ($isTlsOnly | ternary "secureClientPort" "clientPort") "2181" }}
+  {{- $clientPart = "" }}
+{{- end }}
+{{- /* A sole member has no other members to wait for. The cluster's version must not matter, or its upgrade would roll the servers. */}}
+{{- $shutdownDelay := eq $pods 1 | ternary 5 (.shutdownDelay | default 5 | int) }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (eq (get $keys "admin.forceHttps") "true") }}
 {{- $affinity := deepCopy (.affinity | default dict) }}
 {{- if eq (toString .podAntiAffinityPreset) "hard" }}
@@ -69,12 +77,10 @@ spec:
     spec:
       securityContext:
         runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
+        {{- include "zkfs.serverIds" (list . 8) }}
         seccompProfile: {type: RuntimeDefault}
       {{- include "zkfs.pullSecrets" (list $ 6) }}
-      {{- include "zkfs.fields" (list (set (pick . "nodeSelector" "tolerations" "priorityClassName") "affinity" $affinity) 6) }}
+      {{- include "zkfs.fields" (list (set (pick . "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName") "affinity" $affinity) 6) }}
       topologySpreadConstraints:
         {{- with .topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
@@ -94,6 +100,8 @@ spec:
         {{- end }}
       {{- if $isIdle }}
       terminationGracePeriodSeconds: 1
+      {{- else if gt $shutdownDelay 5 }}
+      terminationGracePeriodSeconds: {{ add $shutdownDelay 25 }}
       {{- end }}
       containers:
         - name: zkserver
@@ -103,7 +111,7 @@ spec:
             - name: ZOO_SERVERS
               value: >-
                 {{- range until $pods }}
-                server.{{ add1 . }}=zk-{{ . }}.zk-members:2888:3888{{ if ge . $voters }}:observer{{ end }};{{ if $isTlsOnly }};{{ end }}2181
+                server.{{ add1 . }}=zk-{{ . }}.zk-members:2888:3888{{ if ge . $voters }}:observer{{ end }}{{ $clientPart }}
                 {{- end }}
             # A sole member is an ensemble too, so that others can join it.
             - {name: ZOO_STANDALONE_ENABLED, value: "false"}
@@ -151,11 +159,15 @@ spec:
             httpGet: {path: /live, port: admin{{ $scheme }}}
             periodSeconds: 10
             failureThreshold: 6
+            {{- if gt $shutdownDelay 5 }}
+            # A server that hangs is of no use to the quorum, so it keeps the default grace period.
+            terminationGracePeriodSeconds: 30
+            {{- end }}
           # The Service must drop the pod before its clients reconnect, or they wait on a dead address.
           lifecycle:
             preStop:
               exec:
-                command: [sleep, "5"]
+                command: [sleep, "{{ $shutdownDelay }}"]
           {{- end }}
           resources:
             {{- toYaml .resources | nindent 12 }}
