@@ -14,6 +14,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 REPO = HERE.parents[1]
 BUILT = REPO / "build/kubernetes"
+# The directory whose bin has Kubernetes and Helm.
+PROGRAMS = Path(os.environ.get("KUBE", BUILT / "programs")).resolve()
 CHART = "examples/kubernetes/chart"
 PREVIOUS_CHART = f"previous/{CHART}"
 PREVIOUS_IMAGES = "server.image=zkserver:previous,mount.image=zkfs:previous"
@@ -22,6 +24,7 @@ TIMEOUT_S = int(os.environ.get("ZKFS_TIMEOUT", 300))
 ROLLOUT_TIMEOUT_S = 1200
 NODES = ("node1", "node2", "node3")
 ROLLED_OUT = "kubectl rollout status statefulset/zk; kubectl rollout status daemonset/zkfs"
+AVAILABLE = "kubectl wait statefulset/zk --for=jsonpath='{.status.availableReplicas}'=3 --timeout=5m"
 OBJECTS = "kubectl get -o custom-columns=:kind,:metadata.name,:metadata.uid services,pdb,statefulsets,daemonsets,pvc"
 
 WHOLE_TREE = {"hostPath": {"path": "/run/zkfs"}}
@@ -37,10 +40,15 @@ def wait_for(what, condition):
 
 
 def read_guide(kind="sh"):
-    """The code blocks of both guides, by heading."""
-    pages = "".join((REPO / "docs" / name).read_text() for name in ("containers.md", "kubernetes.md"))
+    """The code blocks of both guides and of the chart's reference, by heading."""
+    pages = "".join((REPO / "docs" / name).read_text() for name in ("containers.md", "kubernetes.md", "reference/chart.md"))
     parts = re.split(r"^##+ (.*)\n", pages, flags=re.M)
     return {heading: re.findall(rf"^```{kind}\n(.*?)^```", text, re.M | re.S) for heading, text in zip(parts[1::2], parts[2::2])}
+
+
+def read_functions(heading):
+    """The definitions of the shell functions in that section of the guide."""
+    return "".join(re.findall(r"^\w+\(\) \{(?: .*?|\n.*?^)\}\n", "".join(read_guide()[heading]), re.M | re.S))
 
 
 def extract_previous_examples(directory):
@@ -71,7 +79,7 @@ class Cluster:
         self.root = root
 
     def control(self, verb, *arguments):
-        environment = {**os.environ, "KUBE": str(BUILT / "programs"), "DNS_TTL": "30", "NODES": str(len(NODES))}
+        environment = {**os.environ, "KUBE": str(PROGRAMS), "DNS_TTL": "30", "NODES": str(len(NODES))}
         subprocess.run([HERE / "cluster", verb, self.root, *arguments], env=environment, check=True)
 
     @contextlib.contextmanager
@@ -160,10 +168,11 @@ class Node:
     def await_deletions(self):
         wait_for("no pod terminates", lambda: not self.sh("kubectl get pods -o jsonpath='{..deletionTimestamp}'"))
 
-    def start(self, program, name=None, namespace=None, volumes=None, groups=(), uid=5000):
+    def start(self, program, name=None, namespace=None, volumes=None, groups=(), uid=5000, command=None):
         """Runs pods/PROGRAM.py on this node; from the control plane, on any. Returns a function that calls one of the program's.
 
         volumes: the source of each directory in /.
+        command: what to run instead of pods/PROGRAM.py.
         """
         namespace = namespace or self.namespace
         name, kubectl = name or program, f"kubectl -n {namespace}"
@@ -171,7 +180,7 @@ class Node:
         container = {
             "name": program,
             "image": "client:1",
-            "command": ["python3", f"/pods/{program}.py"],
+            "command": command or ["python3", f"/pods/{program}.py"],
             "env": [{"name": "HOSTS", "value": f"zk.{self.namespace}.svc:2181"}],
             "startupProbe": {"tcpSocket": {"port": 8000}, "periodSeconds": 1, "failureThreshold": TIMEOUT_S},
             "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}} if uid else {},

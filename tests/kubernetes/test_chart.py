@@ -7,18 +7,19 @@ import subprocess
 
 import pytest
 import yaml
-from node import BUILT, CHART, HERE, PREVIOUS_CHART, PREVIOUS_IMAGES, RELEASE, REPO, extract_previous_examples, read_guide
+from node import CHART, HERE, PREVIOUS_CHART, PREVIOUS_IMAGES, PROGRAMS, RELEASE, REPO, extract_previous_examples, read_guide
 
 pytestmark = pytest.mark.xdist_group("short")
 
 PRODUCTION = f"--values={CHART}/values-production.yaml"
+RECOMMENDED = f"--values={CHART}/values-recommended.yaml"
 TRANSITION = f"--values={CHART}/values-transition.yaml"
 APPLICATION = "--values=examples/kubernetes/application/values.yaml"
 EVERY_OBJECT = [PRODUCTION, "--api-versions=apps/v1/DaemonSet", "--set=metrics.serviceMonitor.enabled=true"]
 
 
 def run(*argv):
-    return subprocess.run(argv, cwd=REPO, env={"PATH": f"{BUILT}/programs/bin:{os.environ['PATH']}"}, text=True, capture_output=True)
+    return subprocess.run(argv, cwd=REPO, env={"PATH": f"{PROGRAMS}/bin:{os.environ['PATH']}"}, text=True, capture_output=True)
 
 
 def render(*arguments, chart=CHART, **values):
@@ -109,6 +110,17 @@ def test_a_test_plays_each_section_of_the_guide():
         ("tls.quorum.enabled=true", "needs tls.quorum.existingSecret"),
         ("backup.enabled=true", "needs backup.existingClaim"),
         ("backup.enabled=true,server.enabled=false,mount.hosts=zk", "needs server.enabled"),
+        ("server.hideMembers=true,server.configuration.reconfigEnabled=true", "set server.hideMembers=false"),
+        (
+            "server.hideMembers=true,server.extraEnvVars[0].name=ZOO_RECONFIG_ENABLED,server.extraEnvVars[0].value=yes",
+            "set server.hideMembers=false",
+        ),
+        ("server.shutdownDelay=0", "/server/shutdownDelay"),
+        ("server.runAsUser=0", "/server/runAsUser"),
+        ("server.fsGroup=staff", "/server/fsGroup"),
+        ("mount.uid=-1", "/mount/uid"),
+        ("backup.ttlSecondsAfterFinished=2h", "/backup/ttlSecondsAfterFinished"),
+        ("auth.client.enabled=true,auth.client.existingSecret=a,auth.client.existingSecretClientUserKey=b", "needs auth.client.serverUsers"),
         ("backup.keep=0", "/backup/keep"),
         ("networkPolicy.enabled=true,networkPolicy.allowExternal=false", "must admit the nodes"),
     ],
@@ -132,6 +144,87 @@ def test_values_of_the_last_release_give_its_objects(previous, reused, values):
     assert render(*arguments) == render(*arguments, chart=reused) == render(*arguments, chart=previous)
 
 
+@pytest.mark.parametrize("version", ["1.30.0", "1.33.4-gke.1", "1.34.0"])
+@pytest.mark.parametrize(
+    "files, values",
+    [
+        ([], ""),
+        ([], "server.replicas=5,server.observers=1,server.previousReplicas=3,server.configuration.reconfigEnabled=true"),
+        (["values-production.yaml"], "metrics.serviceMonitor.enabled=true,tls.client.auth=need"),
+        (["values-production.yaml", "../application/values.yaml"], "diagnosticMode.enabled=true"),
+        (["values-production.yaml", "values-transition.yaml"], ""),
+    ],
+)
+def test_values_files_of_the_last_release_give_its_objects(previous, reused, version, files, values):
+    """Either release's copy of a file must do so. No difference is allowed, since even a restart can cut off a client."""
+
+    def render_with(chart, source):
+        arguments = [f"--kube-version={version}", "--api-versions=apps/v1/DaemonSet", f"--set={PREVIOUS_IMAGES},{values}"]
+        return render(*arguments, *(f"--values={source}/{name}" for name in files), chart=chart)
+
+    expected = render_with(previous, previous)
+    for chart in (CHART, reused):
+        for source in (previous, CHART):
+            assert render_with(chart, source) == expected
+
+
+def test_recommended_values_do_not_depend_on_the_cluster_or_on_new_defaults(reused):
+    arguments = [*EVERY_OBJECT, RECOMMENDED, f"--set={PREVIOUS_IMAGES}"]
+    objects = render(*arguments, "--kube-version=1.33.0")
+    assert objects == render(*arguments, "--kube-version=1.34.0") == render(*arguments, chart=reused)
+    assert "strictMembership" not in json.dumps(objects)
+
+
+@pytest.mark.parametrize(
+    "files, key", [([], "clientPort"), ([PRODUCTION], "secureClientPort"), ([PRODUCTION, TRANSITION], "clientPort")]
+)
+def test_hidden_members_have_their_client_port_in_a_key(files, key):
+    servers = render(*files, "--set=server.hideMembers=true,server.observers=1")["StatefulSet/zk"]
+    variables = {variable["name"]: variable.get("value") for variable in container_of(servers)["env"]}
+    assert ";" not in variables["ZOO_SERVERS"] and variables["ZOO_SERVERS"].endswith(":3888:observer")
+    assert [line for line in variables["ZOO_CFG_EXTRA"].split() if line.endswith("=2181")] == [f"{key}=2181"]
+
+
+def test_the_shutdown_delay_outlasts_a_dns_cache_except_for_a_sole_member():
+    def delay_and_grace_period(*arguments):
+        pod = pod_of(render(PRODUCTION, RECOMMENDED, *arguments)["StatefulSet/zk"])
+        return container_of(pod)["lifecycle"]["preStop"]["exec"]["command"], pod["spec"].get("terminationGracePeriodSeconds")
+
+    assert delay_and_grace_period() == (["sleep", "40"], 65)
+    assert delay_and_grace_period("--set=server.replicas=1") == (["sleep", "5"], None)
+
+
+def test_only_the_recommended_values_keep_the_pods_of_a_test():
+    for files, policy in (([], "before-hook-creation,hook-succeeded"), ([RECOMMENDED], "before-hook-creation")):
+        objects = render(*EVERY_OBJECT, *files)
+        for name in ("Pod/zk-test", "Pod/zkfs-test"):
+            assert objects[name]["metadata"]["annotations"]["helm.sh/hook-delete-policy"] == policy
+
+
+def test_ids_and_service_accounts_reach_every_pod(tmp_path):
+    def describe_pods(*arguments, **values):
+        pods = {name: pod_of(found)["spec"] for name, found in render(*EVERY_OBJECT, *arguments, **values).items()}
+        return {
+            name: (pod.get("serviceAccountName"), *map(pod.get("securityContext", {}).get, ("runAsUser", "runAsGroup", "fsGroup")))
+            for name, pod in pods.items()
+            if "containers" in pod
+        }
+
+    def expect(server, mount):
+        with_server_image = ("StatefulSet/zk", "CronJob/zk-backup", "Deployment/zk-backup-reader", "Pod/zk-test")
+        return {**dict.fromkeys(with_server_image, server), **dict.fromkeys(("DaemonSet/zkfs", "Pod/zkfs-test"), (mount, None, None, None))}
+
+    server = {"serviceAccountName": "a", "runAsUser": 1000660000, "runAsGroup": 0, "fsGroup": "7"}
+    assert describe_pods(server=server) == expect(("a", 1000660000, 0, 7), None)
+    (tmp_path / "openshift").write_text(*read_guide("yaml")["User ids and service accounts"])
+    assert describe_pods("-f", tmp_path / "openshift") == expect((None, None, None, None), "zkfs")
+
+
+def test_the_owner_in_the_options_takes_precedence():
+    assert mount_options(mount={"uid": 1000660000}) == ["uid=1000660000"]
+    assert mount_options(mount={"uid": 5000, "options": ["uid=6000"]}) == ["uid=6000"]
+
+
 def test_absent_keys_have_their_defaults(reused):
     arguments = [*EVERY_OBJECT, APPLICATION, f"--set={PREVIOUS_IMAGES}"]
     assert render(*arguments, chart=reused) == render(*arguments)
@@ -141,7 +234,7 @@ def test_the_condition_of_a_dependency_is_accepted():
     assert render(enabled=True) == render()
 
 
-@pytest.mark.parametrize("files", [[APPLICATION], [PRODUCTION], [PRODUCTION, TRANSITION]])
+@pytest.mark.parametrize("files", [[APPLICATION], [PRODUCTION], [PRODUCTION, RECOMMENDED], [PRODUCTION, TRANSITION]])
 def test_no_file_of_the_guide_drops_or_widens_an_acl(tmp_path, files):
     (tmp_path / "first").write_text("mount: {options: ['acl=sasl:bob:cdrwa']}")
     assert [option for option in mount_options("-f", tmp_path / "first", *files) if "acl" in option] == ["acl=sasl:bob:cdrwa"]
@@ -226,7 +319,8 @@ def test_notes_warn_until_the_values_are_those_of_production():
     by_default, in_transition = warnings(APPLICATION), warnings(PRODUCTION, TRANSITION)
     for text in ("share a node", "no backups", "another release", "keepVolumes"):
         assert text in by_default and text not in in_transition
-    for text in ("no login", "without TLS", "copy the whole tree"):
+    for text in ("no login", "without TLS", "copy the whole tree", "Curator"):
         assert text in by_default and text in in_transition
     assert "no ACL" in warnings("--set=mount.loginSecret=login")
-    assert warnings(PRODUCTION, APPLICATION) == ""
+    assert "Curator" not in warnings(PRODUCTION, RECOMMENDED, TRANSITION)
+    assert warnings(PRODUCTION, APPLICATION) == warnings(PRODUCTION, RECOMMENDED, APPLICATION) == ""

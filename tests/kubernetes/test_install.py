@@ -31,6 +31,12 @@ def test_only_the_mount_with_a_login(node):
     assert node.get("statefulsets")["items"] == []
 
 
+def test_the_owner_of_the_files_sets_modes_and_times(node):
+    node.await_mount()
+    for command in ("cp -p /tmp/a /zk/b", "install -m 644 /tmp/a /zk/c", "tar -C /tmp -c a | tar -C /zk -x", "chmod 600 /zk/a"):
+        node.sh(f"kubectl -n web exec web -- sh -ec 'echo 1 >/tmp/a; {command}'")
+
+
 def test_a_claim_in_use_survives_a_reinstall(node):
     assert "zkfs.web.tree" in node.sh("helm get values zkfs -o yaml >values; helm uninstall zkfs")
     node.sh(f"helm install zkfs {CHART} -f values --wait")

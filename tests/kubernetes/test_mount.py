@@ -3,7 +3,7 @@
 import contextlib
 
 import pytest
-from node import CHART, CLAIM, WHOLE_TREE, wait_for
+from node import CHART, CLAIM, WHOLE_TREE, read_guide, wait_for
 
 pytestmark = pytest.mark.xdist_group("mount")
 
@@ -43,7 +43,7 @@ class Users:
 def users(node):
     node.sh(f"helm install zkfs {CHART} --wait --set server.replicas=1 --set-json 'mount.nodeSelector={ON_NODE1}'")
     node.wait_to_see("state connected", "cat /run/zkfs/tree/.zk/session")
-    node.play("An application")
+    node.sh(read_guide()["An application"][0])  # with mount.uid, the reader could write too
     node.await_mount()
     node.sh(f"for name in port job draft; do printf 8000 >{WEB}/$name; done")
     return Users(node)

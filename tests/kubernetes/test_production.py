@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release of the last chart moves to the production values, loses nodes, and is rebuilt from a backup.
+"""A release of the last chart moves to the production values, changes a password, loses nodes, and is rebuilt from a backup.
 
 Meanwhile an application on node1 saves, watches and holds a lock and a service, and a job runs under `zkfsctl lock`.
 """
 import re
 
 import pytest
-from node import CHART, CLAIM, NODES, OBJECTS, PREVIOUS_CHART, PREVIOUS_IMAGES, RELEASE, ROLLED_OUT, read_guide, wait_for
+from node import AVAILABLE, CHART, CLAIM, NODES, OBJECTS, PREVIOUS_CHART, PREVIOUS_IMAGES, RELEASE, ROLLED_OUT
+from node import read_functions, read_guide, wait_for
 
 pytestmark = pytest.mark.xdist_group("mount")
 
 SECRETS, INSTALL = read_guide()["Install"]
 OFFER, REQUIRE = read_guide()["Secure a running release"]
 BACK_UP, LIST, FETCH, RESTORE = read_guide()["Back up and restore"]
-AVAILABLE = "kubectl wait statefulset/zk --for=jsonpath='{.status.availableReplicas}'=3 --timeout=5m"
+SWITCH_USER, RETIRE_PASSWORD = read_guide()["Change a password"]
 WEB = "/run/zkfs/tree/apps/web"
 TLS = "-server zk -o tls,tls_ca=/tls/client/ca.pem"
+BOTH_USERS = ["'sasl,'zkfs", ":", "cdrwa", "'sasl,'zkfs2", ":", "cdrwa"]
+# These ids are like those that OpenShift assigns.
+OWN_IDS = "server.runAsUser=1000660000,server.runAsGroup=,server.fsGroup=1000660000"
 
 
 class Application:
@@ -32,6 +36,8 @@ class Application:
 @pytest.fixture(scope="module")
 def application(node):
     node.sh(SECRETS)
+    # The delay would add 35 s for each restarted pod, and Kubernetes 1.34 pauses by itself. test_restart.py keeps the delay.
+    node.sh(f"sed -i /shutdownDelay/d {CHART}/values-recommended.yaml")
     values = f"-f {PREVIOUS_CHART}/../application/values.yaml --set {PREVIOUS_IMAGES},volumes[0].namespace=default"
     node.sh(f"helm install zkfs {PREVIOUS_CHART} {values}; {ROLLED_OUT}")
     node.wait_to_see("state connected", "cat /run/zkfs/tree/.zk/session")
@@ -96,7 +102,26 @@ def test_a_client_without_a_login_reads_nothing(node, application):
     page = node.sh(f"curl -si {node.get('pod/zk-0')['status']['podIP']}:8080/znode/export?path=/apps/web/port")
     assert page.split()[1] in ("401", "403")
     node.sh(f"echo hunter2 >{WEB}/password")
-    assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /apps/web/password").split() == ["'sasl,'zkfs", ":", "cdrwa"]
+    assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /apps/web/password").split() == BOTH_USERS
+
+
+def test_a_new_password_fails_no_write_and_ends_no_lock(node, application):
+    def read_as(user, password):
+        zkcli = f"umask 077; cat >/tmp/auth; zkcli {TLS},auth_file=/tmp/auth get /apps/web/password"
+        return node.run(f"kubectl exec -i zk-0 -- sh -c '{zkcli}'", f"sasl:{user}:{password}\n")
+
+    functions = read_functions("Change a password")
+    old, kept = node.sh(functions + "get server-password").split(",")
+    assert read_as("zkfs", old).stdout.strip() == "hunter2"
+    node.sh(SWITCH_USER + RETIRE_PASSWORD)
+    application.noticed_nothing()
+    new, second = node.sh(functions + "get server-password").split(",")
+    assert second == kept and "auth" in read_as("zkfs", old).stderr.lower()
+    assert read_as("zkfs", new).stdout.strip() == "hunter2"
+    # The next change begins with the switch back to the first user.
+    node.sh(SWITCH_USER)
+    assert node.sh(functions + "get client-user; get client-password") == f"zkfs{new}"
+    application.noticed_nothing()
 
 
 def test_a_second_mount_is_refused(node, application):
@@ -136,13 +161,29 @@ def test_backups_beyond_the_limit_are_removed(cluster, node, application):
     assert b"hunter2" in newest.read_bytes()
 
 
+def test_finished_backups_do_not_keep_a_volume_from_being_replaced(node, application):
+    node.sh(AVAILABLE)
+    node.sh(BACK_UP.replace(" && kubectl delete job/backup-now", ""))
+    assert node.get("job/backup-now")["spec"]["ttlSecondsAfterFinished"] == 7200
+    volume = node.get("pvc/data-zk-0")["spec"]["volumeName"]
+    node.play("Replace a server's volume")
+    assert node.get("pvc/data-zk-0")["spec"]["volumeName"] != volume
+    assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf -server zk-0.zk-members get /apps/web/password") == "hunter2"
+    application.noticed_nothing()
+    node.sh("kubectl delete job/backup-now")
+
+
 def test_a_new_release_is_restored_from_the_backup(node, application):
     node.sh("helm uninstall zkfs; kubectl delete pods --all --now; kubectl delete pvc -l app=zkserver")
-    output = node.sh(INSTALL.replace("--wait", "--wait --set backup.suspend=true"))
+    node.sh("kubectl create serviceaccount servers; kubectl create serviceaccount mounts")
+    accounts = "server.serviceAccountName=servers,mount.serviceAccountName=mounts"
+    output = node.sh(INSTALL.replace("--wait", f"--wait --set backup.suspend=true,{OWN_IDS},{accounts}"))
+    assert output.count("POD LOGS") == 2
+    assert node.sh("kubectl exec zk-0 -- stat -c %u /data/strictMembership") == "1000660000"
     assert (output.count(":participant"), output.count("Succeeded"), output.count("WARNING")) == (3, 2, 1)
     assert "takes no backups" in output and node.get("cronjob/zk-backup")["spec"]["suspend"]
     assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf ls /") == "[zookeeper]"
-    assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /").split() == ["'sasl,'zkfs", ":", "cdrwa"]
+    assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /").split() == BOTH_USERS
     node.sh("echo 1 >/run/zkfs/tree/later")
     name = max(re.findall(r"zk-\w+\.snapshot", node.sh(LIST)))
     node.sh(f"name={name}\n{FETCH}")
@@ -153,7 +194,7 @@ def test_a_new_release_is_restored_from_the_backup(node, application):
 
 def test_the_mount_keeps_an_identity_of_its_own(node, application):
     node.sh("kubectl create secret generic zkfs-login --from-literal=auth=digest:app:secret")
-    node.upgrade("mount.loginSecret=zkfs-login")
+    node.upgrade("mount.loginSecret=zkfs-login,mount.acl={auth::cdrwa}")
     node.await_mount()
     node.sh(f"echo 1 >{WEB}/both")
     acl = node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /apps/web/both")

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Releases without the mount: an installer with few rights, `helm template`, and the security that the production values leave out."""
+import re
+
 import pytest
-from node import CHART, OBJECTS, PREVIOUS_CHART, RELEASE, read_guide
+from node import CHART, OBJECTS, PREVIOUS_CHART, RELEASE, read_functions, read_guide
 from scaling import grow_beside_a_frozen_server
 
 pytestmark = pytest.mark.xdist_group("short")
@@ -57,6 +59,19 @@ def test_a_renewed_certificate_needs_no_restart(node):
     )
     for port in (2181, 3888):
         node.wait_to_see("serial=2181", f"openssl s_client {node.get('pod/zk-0')['status']['podIP']}:{port} | openssl x509 -noout -serial")
+
+
+def test_a_release_with_one_user_gets_the_second(node):
+    node.sh("helm uninstall zkfs --wait --cascade=foreground; kubectl delete pvc -l app=zkserver; kubectl delete secret zk-logins")
+    node.sh("kubectl create secret generic zk-logins --from-literal={server,client}-password=secret")
+    node.sh(f"helm install zkfs {PREVIOUS_CHART} -f {PREVIOUS_CHART}/values-production.yaml --wait {SERVERS},server.replicas=1")
+    functions = read_functions("Install") + read_functions("Change a password")
+    node.sh(functions + "zk setAcl / auth::cdrwa; zk create /apps '' auth::cdrwa; zk create /apps/port 8000 auth::cdrwa")
+    # This release has no mount. The servers' restart makes their zkcli log in as the second user.
+    script = "".join(read_guide()["Add the second user"] + read_guide()["Change a password"])
+    node.sh(functions + re.sub(r"kubectl rollout \w+ daemonset/zkfs", "true", script))
+    assert "zkfs2" in node.sh(functions + "zk whoami")
+    assert node.sh(functions + "zk get /apps/port") == "8000"
 
 
 def test_growth_by_template_makes_no_second_ensemble(node):

@@ -21,7 +21,9 @@ def secure():
 def connect():
     options = {"timeout": SESSION_TIMEOUT_S}
     if is_secure.is_set():
-        login = {"mechanism": "DIGEST-MD5", "username": "zkfs", "password": Path("/logins/client-password").read_text()}
+        secret = Path("/logins/..data").resolve()  # both keys must come from one version of the Secret
+        user, password = ((secret / key).read_text() for key in ("client-user", "client-password"))
+        login = {"mechanism": "DIGEST-MD5", "username": user, "password": password}
         options.update(use_ssl=True, ca="/tls/ca.crt", sasl_options=login)
     client = KazooClient(os.environ["HOSTS"], connection_retry={"max_tries": -1, "max_delay": 0.5}, **options)
     client.start(timeout=300)
