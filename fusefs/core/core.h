@@ -136,6 +136,9 @@ struct core {
     void (*free_handle_parts)(struct handle *h);
     struct htable files; /* all struct handle not yet freed, keyed by fh */
     uint64_t last_fh;    /* the latest fh given to a file or directory */
+    /* The value of last_fh when a mkdir last succeeded. A handle whose fh is at most this value was
+     * opened before that mkdir had ended. */
+    uint64_t fh_at_last_mkdir;
     struct deferred_creates *creates;
     struct former_acls *former_acls;
     struct stale_retries *stale_retries;

@@ -2,7 +2,7 @@
 #ifndef FUSEFS_CORE_OPS_DIR_HANDLE_H
 #define FUSEFS_CORE_OPS_DIR_HANDLE_H
 
-/* An open directory. It keeps a snapshot of the names, which dates from its first read. */
+/* An open directory. It keeps a snapshot of the names, which normally dates from opendir. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

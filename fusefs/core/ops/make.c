@@ -152,6 +152,9 @@ static void on_known(void *arg, int rc)
             open_made(m, node);
             e.attr_timeout = 0;
         }
+        if (node->kind == INODE_DIR) {
+            core->fh_at_last_mkdir = core->last_fh;
+        }
         reply_with_created(&m->r, &e, m->opens ? &m->fi : NULL);
     }
     make_end(m, err);

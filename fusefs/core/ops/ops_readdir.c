@@ -141,7 +141,7 @@ static const char *entry_name(const struct core *core, const struct dir_handle *
     }
     size_t index = (size_t)(at - FIRST_NAME);
     if (!d->names) {
-        return control_file_name(d->dir, index);
+        return control_file_name(core, d->dir, index);
     }
     return index < d->names->count ? d->names->names[index] : NULL;
 }
@@ -310,8 +310,9 @@ static void on_names_read(void *arg, int rc)
     }
 }
 
-/* rewinddir shows the directory as it is now, as opendir would. */
-static void rewind_names(struct readdir *rd)
+/* Takes the directory's present names, as opendir would, and then replies. Cached names are not used
+ * while a change is being read, because they can lack both the old and the new name of an entry. */
+static void renew_names(struct readdir *rd)
 {
     struct core *core = rd->r.core;
     struct inode *dir = rd->d->dir;
@@ -322,13 +323,14 @@ static void rewind_names(struct readdir *rd)
     }
 }
 
-/* Whether a read at this offset must replace the names that opendir took. The kernel holds a read
- * back while a mkdir in that directory runs, so the new name may be missing from them. Once the
- * caller may have received a name, the names stay, because telldir's positions count them. */
-static bool must_renew_names(const struct dir_handle *d, off_t offset)
+/* Returns true if a read at this offset must replace the names that opendir took. The kernel holds
+ * a read back while a mkdir in that directory runs, so the new name may be missing from them. Once
+ * the caller may have received a name, the names stay, because telldir's positions count them. */
+static bool may_lack_new_subdirectory(const struct core *core, const struct dir_handle *d,
+                                      off_t offset)
 {
-    bool has_listing = d->names && !d->dir->dead && d->dir->dir.listing;
-    return has_listing && offset <= FIRST_NAME && (!d->was_read || d->names->count == 0);
+    return d->fh <= core->fh_at_last_mkdir && d->names && offset <= FIRST_NAME &&
+           (!d->was_read || d->names->count == 0);
 }
 
 void ops_readdir(struct request *r, const struct op *op)
@@ -338,13 +340,12 @@ void ops_readdir(struct request *r, const struct op *op)
         return;
     }
     struct dir_handle *d = rd->d = dir_handle_ref(dir_handle_from_fh(r->core, op->file.fh));
-    bool is_rewound = op->offset == 0 && d->was_read && !d->dir->dead;
-    if (!is_rewound && must_renew_names(d, op->offset)) {
-        (void)dir_handle_renew(r->core, d); /* without memory, the names from opendir will do */
-    }
+    bool is_rewound = op->offset == 0 && d->was_read;
+    bool renews =
+        !d->dir->dead && (is_rewound || may_lack_new_subdirectory(r->core, d, op->offset));
     rd->size = op->size;
     rd->offset = op->offset;
     rd->plus = op->kind == OP_READDIRPLUS;
     d->was_read = true;
-    (is_rewound ? rewind_names : fill_buffer)(rd);
+    (renews ? renew_names : fill_buffer)(rd);
 }

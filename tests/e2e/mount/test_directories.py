@@ -215,7 +215,7 @@ def test_deep_directories(bench, mount, zk):
     assert zk.get_children("/") == ["zookeeper"]
 
 
-def test_listing_dates_from_its_first_read(mount):
+def test_listing_includes_a_subdirectory_made_on_this_host_before_its_first_read(mount):
     """inotifywait -r relies on it: the kernel holds that read back while cp -r makes a subdirectory."""
     (mount / "d").mkdir()
     with os.scandir(mount / "d") as entries:
@@ -223,3 +223,13 @@ def test_listing_dates_from_its_first_read(mount):
         assert next(entries).name == "early"
         (mount / "d/late").mkdir()
         assert list(entries) == []
+
+
+def test_listing_does_not_follow_the_changes_of_other_hosts(mount, zk):
+    """The cache loses a renamed file's old name a round trip before it learns the new name."""
+    (mount / "d").mkdir()
+    mount.write("d/a", b"1")
+    with os.scandir(mount / "d") as entries:
+        zk.delete("/d/a")
+        mount.sync()
+        assert [entry.name for entry in entries] == ["a"]
