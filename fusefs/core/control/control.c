@@ -43,13 +43,24 @@ static const struct {
 
 enum { FILE_COUNT = sizeof(files) / sizeof(files[0]) };
 
-const char *control_file_name(const struct inode *dir, size_t index)
+/* With control=visible, backups include the control directories. Listing .zk/update there would make
+ * `rsync --delete` fail when it restores a backup that lacks the file. */
+static bool is_listed(const struct core *core, const struct inode *dir, size_t file)
 {
-    if (dir->kind != INODE_CONTROL_DIR) {
-        return NULL;
-    }
     bool is_root = !dir->parent->parent;
-    return index < FILE_COUNT && (is_root || !files[index].root_only) ? files[index].name : NULL;
+    bool is_walked = core->options->control == FUSEFS_CONTROL_VISIBLE;
+    return (is_root || !files[file].root_only) &&
+           !(is_walked && files[file].kind == INODE_CONTROL_UPDATE);
+}
+
+const char *control_file_name(const struct core *core, const struct inode *dir, size_t index)
+{
+    for (size_t i = 0; dir->kind == INODE_CONTROL_DIR && i < FILE_COUNT; i++) {
+        if (is_listed(core, dir, i) && index-- == 0) {
+            return files[i].name;
+        }
+    }
+    return NULL;
 }
 
 bool control_is_name(const struct core *core, const struct inode *dir, const char *name)

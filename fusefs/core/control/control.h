@@ -17,7 +17,7 @@ struct inode;
 struct report;
 
 /* Returns the name of a file of the control directory dir, by its place in the listing; NULL behind the last. */
-const char *control_file_name(const struct inode *dir, size_t index);
+const char *control_file_name(const struct core *core, const struct inode *dir, size_t index);
 
 /* Whether name in dir is the control directory's. */
 bool control_is_name(const struct core *core, const struct inode *dir, const char *name);

@@ -362,6 +362,9 @@ def test_hidden_visible_off_and_renamed(new_mount, zk):
     assert os.listdir(mount / "d") == [] and (mount / "d/.zk/stat").exists()
     visible = new_mount("visible", options=["control=visible"])
     assert os.listdir(visible / "d") == [".zk"] and (visible / "d/.zk/stat").exists()
+    # A backup from a release without .zk/update must be restorable by rsync --delete, which could not remove that file.
+    assert "update" not in os.listdir(visible / "d/.zk") and (visible / "d/.zk/update").exists()
+    assert set(os.listdir(visible / ".zk")) == set(os.listdir(mount / ".zk")) - {"update"}
     renamed = new_mount("renamed", options=["control=visible,control_name=@control"])
     assert os.listdir(renamed / "d") == ["@control"] and (renamed / "d/@control/stat").exists()
     assert not (renamed / "d/.zk").exists()
