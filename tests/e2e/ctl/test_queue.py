@@ -4,7 +4,7 @@ import os
 import stat
 
 import pytest
-from kazoo.security import READ_ACL_UNSAFE
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
 from harness.ctl import await_log
@@ -188,8 +188,10 @@ def test_consumer_reports_a_lock_directory_that_it_cannot_create(bench, ctl, new
     bench.expect_log("lock_dir=/closed/locks does not exist")
     for name in "a", "b":
         zk.create(f"/jobs/{name}", b"item", makepath=True)
-    zk.create("/closed", acl=READ_ACL_UNSAFE)
+    zk.create("/closed", acl=[make_acl("world", "anyone", read=True, admin=True)])
     mount = new_mount(options=["lock_dir=/closed/locks"])
-    done = ctl.run("consume", mount / "jobs", "--until-empty", "--", "cat")
-    assert (done.returncode, done.stdout) == (69, "")
-    assert done.stderr.count("No locks available") == 1 and "lock_dir=" in done.stderr
+    consumer = ctl.start("consume", mount / "jobs", "--until-empty", "--", "sh", "-c", "cat; echo >>done")
+    await_log(consumer, "lock_dir=")
+    zk.set_acls("/closed", OPEN_ACL_UNSAFE)
+    assert consumer.wait() == 0 and len(ctl.lines("done")) == 2
+    assert consumer.log().count("No locks available") == 1
