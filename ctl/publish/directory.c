@@ -253,6 +253,8 @@ static int choose_for_new(const struct directory *d, const struct publish_round 
         if (source && !dir_value_find(live, e)) {
             /* An earlier entry of this name may have been public, while the new one is private. */
             e->protection.mode &= source->protection.mode | ~(mode_t)(S_IRWXG | S_IRWXO);
+            /* The earlier entry may have been rejected because it was not executable. */
+            e->protection.mode |= source->protection.mode & (e->protection.mode & 0444) >> 2;
             apply_options(d, e);
         }
     }

@@ -204,3 +204,14 @@ def test_round_trips_do_not_grow_with_the_files(bench, ctl, new_mount, server, z
             trips[count] = relay.measure(lambda: bench.run([ZKFSCTL, "publish", source, mount / str(count)])).round_trips
             mount.unmount()
     assert trips[200] < 3 * trips[10], trips
+
+
+def test_script_that_was_rejected_without_its_execute_bit_gets_the_bit_next_time(bench, ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    with_script, without = make(bench, "with", {"conf": b"1", "hook": b"1"}), make(bench, "without", {"conf": b"1"})
+    (with_script / "hook").chmod(0o640)
+    for source in with_script, without:
+        assert ctl.run(*words_of(mount, source)).returncode == 0
+    (with_script / "hook").chmod(0o755)
+    assert ctl.run(*words_of(mount, with_script)).returncode == 0
+    assert (mount / "conf/hook").stat().st_mode & 0o777 == 0o750
