@@ -314,50 +314,25 @@ def test_reload_unit_leaves_parts_alone_and_warns_if_the_unit_has_no_process(fle
     host.shut_down()
 
 
-def test_reload_unit_starts_no_unit_beside_a_conflicting_one(fleet):
-    standby = DAEMON + "Conflicts=a.service\nConditionPathExists=/primary\n"
-    host = boot_one(fleet, {"a.service": DAEMON, "b.service": DAEMON + "Conflicts=a.service\n", "standby.service": standby})
+def test_reload_unit_warns_when_it_starts_a_unit_beside_a_conflicting_one(fleet):
+    """A refusal would leave a service down after a rollback, if a stand-in has taken its place."""
+    host = boot_one(fleet, {"a.service": DAEMON, "b.service": DAEMON + "Conflicts=a.service\n"})
     for running, asked in "ab", "ba":
-        done = host.run(f"systemctl start {running}; zkfs-reload-unit {asked}", check=False)
-        assert done.returncode == 1 and f"conflicts with {running}.service" in done.stderr
-        assert pid_of(host, running) and not pid_of(host, asked)
-    assert "conditions is not met" in host.run("systemctl start a; zkfs-reload-unit standby").stderr and pid_of(host, "a")
-    assert host.run("touch /primary; zkfs-reload-unit standby", check=False).returncode == 1
-    assert "conditions is not met" in host.run("systemctl start standby; rm /primary; zkfs-reload-unit standby").stderr
+        said = host.run(f"systemctl stop {asked}; systemctl start {running}; zkfs-reload-unit {asked}").stderr
+        assert f"now runs beside {running}.service" in said and pid_of(host, running) and pid_of(host, asked)
+    assert host.run("systemctl stop b; zkfs-reload-unit a").stderr == ""
     host.shut_down()
 
 
-@pytest.mark.parametrize("handler", ["page.service", "sorry.target"])
-def test_reload_unit_stops_the_stand_in_of_a_failed_unit(fleet, handler):
-    units = {"web.service": DAEMON + f"OnFailure={handler}\n", "page.service": DAEMON + "Conflicts=web.service\n"}
-    host = boot_one(fleet, {**units, "sorry.target": "[Unit]\nWants=page.service\n"})
-    assert host.run("systemctl start web; touch /broken-web; zkfs-reload-unit web", check=False).returncode == 1
-    await_success(host, "systemctl is-active page")
-    host.run("rm /broken-web; zkfs-reload-unit web")
-    assert pid_of(host, "web") and not pid_of(host, "page")
-    host.shut_down()
-
-
-def test_reload_unit_starts_a_unit_whose_rival_is_the_caller_or_has_no_process(fleet):
-    oneshot = "[Service]\nType=oneshot\nExecStart=true\n"
-    units = {
-        "web.service": DAEMON,
-        "backup.service": "[Unit]\nConflicts=web.service\nAfter=web.service\n" + oneshot + "ExecStopPost=zkfs-reload-unit web\n",
-        "early.service": "[Unit]\nConflicts=web.service\n" + oneshot + "RemainAfterExit=yes\n",
-    }
+def test_reload_unit_succeeds_on_a_standby_host(fleet):
+    conflict = "Conflicts=a.service\n"
+    units = {"a.service": DAEMON, "standby.service": DAEMON + conflict + "ConditionPathExists=/primary\n"}
+    units["asks.service"] = DAEMON + conflict + "[Service]\nExecCondition=test -e /primary\n"
+    units["job.service"] = "[Unit]\nConditionPathExists=/%N.conf\n[Service]\nType=oneshot\nExecStart=true\n"
     host = boot_one(fleet, units)
-    host.run("systemctl start web; systemctl start backup")
-    assert pid_of(host, "web")
-    assert "conflicts with early.service" in host.run("systemctl start early; zkfs-reload-unit web").stderr
-    assert pid_of(host, "web")
-    host.shut_down()
-
-
-def test_reload_unit_does_not_take_a_condition_with_a_specifier_for_unmet(fleet):
-    web = DAEMON + "ConditionPathExists=/%N.conf\nOnFailure=page.service\n"
-    host = boot_one(fleet, {"web.service": web, "page.service": DAEMON + "Conflicts=web.service\n"})
-    host.run("touch /web.conf; systemctl start page; zkfs-reload-unit web")
-    assert pid_of(host, "web") and not pid_of(host, "page")
+    assert "conditions is not met" in host.run("systemctl start a; zkfs-reload-unit standby").stderr
+    assert "beside" not in host.run("zkfs-reload-unit asks").stderr and pid_of(host, "a")
+    assert host.run("touch /job.conf; zkfs-reload-unit job").stderr == ""
     host.shut_down()
 
 
