@@ -43,8 +43,8 @@ static const struct {
 
 enum { FILE_COUNT = sizeof(files) / sizeof(files[0]) };
 
-/* With control=visible, backups include the control directories. Listing .zk/update there would make
- * `rsync --delete` fail when it restores a backup that lacks the file. */
+/* With control=visible, backups include the control directories. If .zk/update were listed there,
+ * `rsync --delete` would fail when it restores a backup that lacks the file. */
 static bool is_listed(const struct core *core, const struct inode *dir, size_t file)
 {
     bool is_root = !dir->parent->parent;
