@@ -3,11 +3,12 @@
 
 These tests are also meant for Kubernetes before 1.34, which does not pause between two pods.
 """
+import json
 from datetime import datetime, timedelta
 
 import pytest
 from curator import share_java, start_curator
-from node import AVAILABLE, PREVIOUS_CHART, RELEASE, read_guide, wait_for
+from node import AVAILABLE, CHART, PREVIOUS_CHART, RELEASE, read_guide, wait_for
 from scaling import check
 
 pytestmark = pytest.mark.xdist_group("short")
@@ -38,6 +39,12 @@ def check_rollout(node, writer):
 
 def read_condition(pod, kind):
     return next(condition for condition in pod["status"]["conditions"] if condition["type"] == kind)
+
+
+def test_the_notes_name_the_values_that_the_release_lacks(node, writer):
+    notes = node.sh(f"helm upgrade zkfs {CHART} --reuse-values --dry-run=server").partition("NOTES:")[2]
+    is_old = int(json.loads(node.sh("kubectl version -o json"))["serverVersion"]["minor"]) < 34
+    assert "server.hideMembers" in notes and ("server.shutdownDelay" in notes) == is_old
 
 
 def test_the_values_are_turned_on_without_an_outage(node, writer):

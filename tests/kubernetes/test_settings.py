@@ -62,7 +62,7 @@ def test_a_renewed_certificate_needs_no_restart(node):
 
 
 def test_a_release_with_one_user_gets_the_second(node):
-    node.sh("helm uninstall zkfs --wait --cascade=foreground; kubectl delete pvc -l app=zkserver; kubectl delete secret zk-logins")
+    node.sh("helm uninstall zkfs; kubectl delete pods,pvc -l app=zkserver; kubectl delete secret zk-logins")
     node.sh("kubectl create secret generic zk-logins --from-literal={server,client}-password=secret")
     node.sh(f"helm install zkfs {PREVIOUS_CHART} -f {PREVIOUS_CHART}/values-production.yaml --wait {SERVERS},server.replicas=1")
     functions = read_functions("Install") + read_functions("Change a password")
