@@ -92,6 +92,25 @@ static void test_E10_a_winner_that_keeps_stepping_down_is_given_up(void **state)
     fini(&f);
 }
 
+/* The winner steps down because its voters have given it up, and then votes low. If it has the last
+ * copy of a write, each further moment of dialling is a chance to keep that write. */
+static void test_E10_does_not_apply_after_the_learner_has_timed_out(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_third(&f);
+    tick(&f, LONG_TICKS * TICK_MS);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    int64_t round = f.z.election.logical_clock;
+    hear_vote(&f, 3, 3, round);
+    hear_vote(&f, 3, 3, round + 1);
+    tick(&f, FINALIZE_MS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    hear_vote(&f, 3, 3, round + 2);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
 static void test_E13_a_learner_dials_until_sync_limit(void **state)
 {
     (void)state;
@@ -317,6 +336,7 @@ int main(void)
             test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round),
         cmocka_unit_test(test_E10_the_learner_joins_the_round_and_counts_no_failure),
         cmocka_unit_test(test_E10_a_winner_that_keeps_stepping_down_is_given_up),
+        cmocka_unit_test(test_E10_does_not_apply_after_the_learner_has_timed_out),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
