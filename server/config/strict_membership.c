@@ -45,6 +45,12 @@ static int remove_file(const struct fsops *fs, const char *dir)
 
 int strict_membership_save(const struct config *cfg)
 {
+    if (!cfg->is_strict_membership_set && is_recorded(cfg)) {
+        log_info("config",
+                 "strictMembership is on although zoo.cfg lacks the key, because %s/%s exists; one "
+                 "start with strictMembership=false turns it off",
+                 cfg->data_dir, file_name);
+    }
     if (!strict_membership_is_unsaved(cfg)) {
         return 0;
     }

@@ -18,8 +18,9 @@ bool strict_membership_is_on(const struct config *cfg);
 /* Returns whether strict_membership_save would have to create or remove the file
  * dataDir/strictMembership. */
 bool strict_membership_is_unsaved(const struct config *cfg);
-/* Durably creates or removes the file dataDir/strictMembership, to match zoo.cfg. The caller must
- * hold the lock on the data directory. Returns 0, or -errno after logging an error. */
+/* Durably creates or removes the file dataDir/strictMembership, to match zoo.cfg. If only that
+ * file turns the setting on, logs a message. The caller must hold the lock on the data directory.
+ * Returns 0, or -errno after logging an error. */
 int strict_membership_save(const struct config *cfg);
 
 #endif

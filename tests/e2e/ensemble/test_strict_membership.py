@@ -21,8 +21,12 @@ def test_a_strict_member_serves_alone_only_when_forced(bench):
         assert_is_refused(bench, site, ())
         assert_is_refused(bench, site, (1,))
         site.start_some((1,), THREE).create("/later", at=site[1])
+        assert "strictMembership is on although zoo.cfg lacks the key" in site[1].process.log()
         site.close()
 
+        assert_is_refused(bench, site, (1,))
+        snapshot = bench.run([ZKSERVER, "snapshot", site[1].config]).stdout.strip()
+        assert "`zkserver force-members`" in bench.run([ZKSERVER, "restore", snapshot, site[1].config]).stderr
         assert_is_refused(bench, site, (1,))
         bench.run([ZKSERVER, "force-members", site[1].config])
         assert site.paths(site.launch(1, (1,))) == DATA | {"/later"}
