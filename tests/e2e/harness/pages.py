@@ -52,7 +52,7 @@ ELSEWHERE = {
     "apt install ./build/deb": ("tests/packages/story", "dpkg -i ./*.deb"),
     "make install": ("tests/e2e/install/test_install.py", 'make("install"'),
     "tar xzf zkfs-": ("tests/packages/glibc", "-xzf zkfs-"),
-    "zkfs-0.5.0/install": ("tests/packages/installed", "tree/install"),
+    "zkfs-0.6.0/install": ("tests/packages/installed", "tree/install"),
     "scripts/deps build run": ("Makefile", "scripts/deps build run"),
     "make sim": ("tests/run-all", 'make("sim", "sim '),
     "make": ("tests/run-all", 'build("rel"'),
