@@ -120,7 +120,8 @@ def test_a_test_plays_each_section_of_the_guide():
         ("server.fsGroup=staff", "/server/fsGroup"),
         ("mount.uid=-1", "/mount/uid"),
         ("backup.ttlSecondsAfterFinished=2h", "/backup/ttlSecondsAfterFinished"),
-        ("auth.client.enabled=true,auth.client.existingSecret=a,auth.client.existingSecretClientUserKey=b", "needs auth.client.serverUsers"),
+        ("auth.client.enabled=true,auth.client.existingSecret=a,auth.client.existingSecretClientUserKey=b", "at least two"),
+        ("auth.client.existingSecretClientUserKey=b", "needs auth.client.enabled"),
         ("backup.keep=0", "/backup/keep"),
         ("networkPolicy.enabled=true,networkPolicy.allowExternal=false", "must admit the nodes"),
     ],
@@ -128,6 +129,12 @@ def test_a_test_plays_each_section_of_the_guide():
 def test_wrong_value_is_refused(values, cause):
     done = run("helm", "template", CHART, "--set", values)
     assert done.returncode != 0 and cause in done.stderr
+
+
+@pytest.mark.parametrize("files", [["recommended"], ["recommended", "production"]], ids="-".join)
+def test_recommended_values_are_refused_unless_they_follow_the_production_values(files):
+    done = run("helm", "template", CHART, *(f"--values={CHART}/values-{name}.yaml" for name in files))
+    assert done.returncode != 0 and "must follow values-production.yaml" in done.stderr
 
 
 @pytest.mark.parametrize(

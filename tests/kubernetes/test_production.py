@@ -119,7 +119,8 @@ def test_a_new_password_fails_no_write_and_ends_no_lock(node, application):
     assert second == kept and "auth" in read_as("zkfs", old).stderr.lower()
     assert read_as("zkfs", new).stdout.strip() == "hunter2"
     # The next change begins with the switch back to the first user.
-    node.sh(SWITCH_USER)
+    assert "still use zkfs2" in node.refusal(functions + "change_password_of zkfs2")
+    node.sh(functions + "switch_mounts_to zkfs")
     assert node.sh(functions + "get client-user; get client-password") == f"zkfs{new}"
     application.noticed_nothing()
 
@@ -194,7 +195,8 @@ def test_a_new_release_is_restored_from_the_backup(node, application):
 
 def test_the_mount_keeps_an_identity_of_its_own(node, application):
     node.sh("kubectl create secret generic zkfs-login --from-literal=auth=digest:app:secret")
-    node.upgrade("mount.loginSecret=zkfs-login,mount.acl={auth::cdrwa}")
+    node.upgrade("mount.loginSecret=zkfs-login,mount.acl={auth::cdrwa},mount.serviceAccountName=")
+    assert "serviceAccountName" not in node.get("daemonset/zkfs")["spec"]["template"]["spec"]
     node.await_mount()
     node.sh(f"echo 1 >{WEB}/both")
     acl = node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf getAcl /apps/web/both")

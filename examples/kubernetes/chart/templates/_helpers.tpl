@@ -59,6 +59,13 @@ helm.sh/hook-output-log-policy: hook-failed
   {{- end }}
 {{- end }}
 
+{{- /* Takes (list VALUES INDENT). The API server copies the name to the deprecated field serviceAccount, and restores it from
+there. Helm can therefore remove the name again only if it has set both fields. */ -}}
+{{- define "zkfs.serviceAccount" }}
+  {{- $name := (first .).serviceAccountName }}
+  {{- include "zkfs.fields" (list (dict "serviceAccountName" $name "serviceAccount" $name) (last .)) }}
+{{- end }}
+
 {{- /* The start of the spec of an auxiliary pod with the server's image. */ -}}
 {{- define "zkfs.auxiliaryPod" -}}
 automountServiceAccountToken: false
@@ -68,7 +75,8 @@ securityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- include "zkfs.pullSecrets" (list . 0) }}
-{{- include "zkfs.fields" (list (pick .Values.server "nodeSelector" "tolerations" "serviceAccountName") 0) }}
+{{- include "zkfs.fields" (list (pick .Values.server "nodeSelector" "tolerations") 0) }}
+{{- include "zkfs.serviceAccount" (list .Values.server 0) }}
 {{- end }}
 
 {{- /* A ResourceQuota may demand all four quantities, and a LimitRange may refuse less. */ -}}

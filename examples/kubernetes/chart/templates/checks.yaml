@@ -34,8 +34,11 @@
   {{- end }}
 {{- end }}
 
-{{- if and $server.enabled ($client).enabled $client.existingSecretClientUserKey (not $client.serverUsers) }}
-  {{- fail "auth.client.enabled needs auth.client.serverUsers" }}
+{{- $order := "values-recommended.yaml must follow values-production.yaml" }}
+{{- if and ($client).existingSecretClientUserKey (not $client.enabled) }}
+  {{- fail (print "auth.client.existingSecretClientUserKey needs auth.client.enabled; " $order) }}
+{{- else if and $server.enabled ($client).existingSecretClientUserKey (not (contains "," (toString $client.serverUsers))) }}
+  {{- fail (print "auth.client.existingSecretClientUserKey needs at least two auth.client.serverUsers; " $order) }}
 {{- else if and $server.enabled ($client).enabled (eq $userKey "clientUser") (not (has $client.clientUser (splitList "," (toString $client.serverUsers)))) }}
   {{- fail "auth.client.serverUsers must include auth.client.clientUser" }}
 {{- else if and ($quorum).enabled (not (has $quorum.learnerUser (splitList "," (toString $quorum.serverUsers)))) }}

@@ -44,7 +44,7 @@ kind: Pod
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  {{- include "zkfs.fields" (list (pick .Values.mount "serviceAccountName") 2) }}
+  {{- include "zkfs.serviceAccount" (list .Values.mount 2) }}
   {{- include "zkfs.pullSecrets" (list . 2) }}
   tolerations:
     - operator: Exists

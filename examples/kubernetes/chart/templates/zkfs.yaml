@@ -24,7 +24,8 @@ spec:
       automountServiceAccountToken: false
       # Other pods on the node depend on the mount: run on every node, and be evicted last.
       {{- $defaults := dict "priorityClassName" "system-node-critical" "tolerations" (list (dict "operator" "Exists")) }}
-      {{- include "zkfs.fields" (list (mergeOverwrite $defaults (pick . "priorityClassName" "tolerations" "nodeSelector" "affinity" "serviceAccountName")) 6) }}
+      {{- include "zkfs.fields" (list (mergeOverwrite $defaults (pick . "priorityClassName" "tolerations" "nodeSelector" "affinity")) 6) }}
+      {{- include "zkfs.serviceAccount" (list . 6) }}
       {{- include "zkfs.pullSecrets" (list $ 6) }}
       # A deleted pod serves for up to 30 s, until its replacement has taken over.
       terminationGracePeriodSeconds: 50

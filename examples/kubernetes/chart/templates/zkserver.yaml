@@ -80,7 +80,8 @@ spec:
         {{- include "zkfs.serverIds" (list . 8) }}
         seccompProfile: {type: RuntimeDefault}
       {{- include "zkfs.pullSecrets" (list $ 6) }}
-      {{- include "zkfs.fields" (list (set (pick . "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName") "affinity" $affinity) 6) }}
+      {{- include "zkfs.fields" (list (set (pick . "nodeSelector" "tolerations" "priorityClassName") "affinity" $affinity) 6) }}
+      {{- include "zkfs.serviceAccount" (list . 6) }}
       topologySpreadConstraints:
         {{- with .topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
