@@ -80,7 +80,7 @@ static void put_creation(const struct dir_update *u, const struct dir_entry *e, 
     /* On a mount without -o posix, one of the ACL entries above already carries the stored
      * owner. */
     bool needs_owner = p->user != DIR_UPDATE_NO_USER && !p->has_metadata;
-    if (needs_owner && u->creator.user == 0) {
+    if (needs_owner && u->creator.may_set_owners) {
         buf_printf(out, "owner %u %u\n", (unsigned)p->user, (unsigned)p->group);
         mode |= e->is_directory ? p->mode & (S_ISGID | S_ISVTX) : 0;
     } else if (needs_owner) {

@@ -13,6 +13,7 @@
 struct dir_creator {
     uid_t user;
     gid_t group;
+    bool may_set_owners;
 };
 
 /* If this value is an entry's user, the list sets no owner, so the entry gets the same owner and

@@ -288,7 +288,7 @@ static int translate_refusal(int err)
     }
 }
 
-static int send_list(const char *dir, const struct dir_update *u)
+static int send_list_once(const char *dir, const struct dir_update *u)
 {
     struct buf list = BUF_EMPTY;
     dir_update_format(u, &list);
@@ -299,9 +299,24 @@ static int send_list(const char *dir, const struct dir_update *u)
     return translate_refusal(err);
 }
 
+/* Only the mount knows whether root may set owners. It refuses that if root lacks its capabilities,
+ * or is root only in a user namespace. Root then publishes as any other user does. */
+static int send_list(const char *dir, struct dir_update *u)
+{
+    u->creator.may_set_owners = u->creator.user == 0;
+    int err = send_list_once(dir, u);
+    if (err == -EPERM && u->creator.may_set_owners) {
+        u->creator.may_set_owners = false;
+        err = send_list_once(dir, u);
+    }
+    return err;
+}
+
 int dir_store_update(const char *path, const struct dir_value *from, const struct dir_value *to)
 {
-    struct dir_update u = { .from = from, .to = to, .creator = { geteuid(), getegid() } };
+    struct dir_update u = { .from = from,
+                            .to = to,
+                            .creator = { .user = geteuid(), .group = getegid() } };
     if (from->count > 0 && to->count > 0) {
         return send_list(path, &u);
     }

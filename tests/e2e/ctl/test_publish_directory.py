@@ -215,3 +215,16 @@ def test_script_that_was_rejected_without_its_execute_bit_gets_the_bit_next_time
     (with_script / "hook").chmod(0o755)
     assert ctl.run(*words_of(mount, with_script)).returncode == 0
     assert (mount / "conf/hook").stat().st_mode & 0o777 == 0o750
+
+
+def test_root_that_may_not_set_owners_publishes_as_an_ordinary_user(bench, new_mount):
+    """The copy in the history needs the same rights as the rollback of a deleted file."""
+    bench.expect_log("may not give the entry that owner")
+    mount = new_mount(options=["posix"])
+    (mount / "conf").mkdir()
+    mount.write("conf/key", b"secret")
+    os.chown(mount / "conf/key", 0, 33)
+    (mount / "conf/key").chmod(0o640)
+    bench.run(["setpriv", "--bounding-set=-all", ZKFSCTL, *words_of(mount, make(bench, "source", {"main": b"1"}))])
+    assert os.listdir(mount / "conf") == ["main"] and mount.read("history/1/key") == b"secret"
+    assert (mount / "history/1/key").stat().st_mode & 0o777 == 0o600

@@ -44,7 +44,7 @@ static void test_list_checks_every_entry_and_deletes_from_the_bottom_up(void **s
     add(&to, "/kind", "k", 0, 0640);
     add(&to, "/main", "new", 0, 0);
     add(&to, "/same", "s", 0, 0);
-    assert_list(&(struct dir_update){ .from = &from, .to = &to },
+    assert_list(&(struct dir_update){ .from = &from, .to = &to, .creator.may_set_owners = true },
                 "zkfs-update 1\ncheck 0x1 .\ndelete 0x3 kind/x\ndelete 0x2 kind\nowner 7 8\n"
                 "create 0640 1 kind\nk\nset 0x4 3 main\nnew\ncheck 0x5 same\nend 6\n");
     dir_value_clear(&from);
@@ -54,9 +54,10 @@ static void test_list_checks_every_entry_and_deletes_from_the_bottom_up(void **s
 static void test_mode_is_narrowed_unless_the_entry_gets_its_group(void **state)
 {
     struct dir_value to = { 0 };
-    struct dir_update u = {
-        .from = &(struct dir_value){ 0 }, .to = &to, .name = "1", .creator = { 7, 9 }
-    };
+    struct dir_update u = { .from = &(struct dir_value){ 0 },
+                            .to = &to,
+                            .name = "1",
+                            .creator = { .user = 7, .group = 9 } };
     (void)state;
     add(&to, "", NULL, 0, 0575);
     add(&to, "/key", "", 0, 0640);
