@@ -139,6 +139,7 @@ struct core {
     /* The value of last_fh when a mkdir last succeeded. A handle whose fh is at most this value was
      * opened before that mkdir had ended. */
     uint64_t fh_at_last_mkdir;
+    pid_t last_mkdir_thread; /* the caller of that mkdir, or 0 if the caller is unknown */
     struct deferred_creates *creates;
     struct former_acls *former_acls;
     struct stale_retries *stale_retries;

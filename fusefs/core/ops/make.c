@@ -154,6 +154,7 @@ static void on_known(void *arg, int rc)
         }
         if (node->kind == INODE_DIR) {
             core->fh_at_last_mkdir = core->last_fh;
+            core->last_mkdir_thread = m->r.thread;
         }
         reply_with_created(&m->r, &e, m->opens ? &m->fi : NULL);
     }

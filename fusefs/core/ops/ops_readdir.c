@@ -323,13 +323,15 @@ static void renew_names(struct readdir *rd)
     }
 }
 
-/* Returns true if a read at this offset must replace the names that opendir took. The kernel holds
- * a read back while a mkdir in that directory runs, so the new name may be missing from them. Once
- * the caller may have received a name, the names stay, because telldir's positions count them. */
+/* Returns true if this read must replace the names that opendir took. The kernel holds a read back
+ * while another thread's mkdir in that directory runs, so the new name may be missing from them.
+ * Once the caller may have received a name, the names stay, because telldir's positions count
+ * them. */
 static bool may_lack_new_subdirectory(const struct core *core, const struct dir_handle *d,
-                                      off_t offset)
+                                      const struct op *op)
 {
-    return d->fh <= core->fh_at_last_mkdir && d->names && offset <= FIRST_NAME &&
+    bool is_own = op->thread != 0 && op->thread == core->last_mkdir_thread;
+    return d->fh <= core->fh_at_last_mkdir && !is_own && d->names && op->offset <= FIRST_NAME &&
            (!d->was_read || d->names->count == 0);
 }
 
@@ -341,8 +343,7 @@ void ops_readdir(struct request *r, const struct op *op)
     }
     struct dir_handle *d = rd->d = dir_handle_ref(dir_handle_from_fh(r->core, op->file.fh));
     bool is_rewound = op->offset == 0 && d->was_read;
-    bool renews =
-        !d->dir->dead && (is_rewound || may_lack_new_subdirectory(r->core, d, op->offset));
+    bool renews = !d->dir->dead && (is_rewound || may_lack_new_subdirectory(r->core, d, op));
     rd->size = op->size;
     rd->offset = op->offset;
     rd->plus = op->kind == OP_READDIRPLUS;

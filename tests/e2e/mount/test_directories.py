@@ -215,14 +215,17 @@ def test_deep_directories(bench, mount, zk):
     assert zk.get_children("/") == ["zookeeper"]
 
 
-def test_listing_includes_a_subdirectory_made_on_this_host_before_its_first_read(mount):
+def test_listing_includes_a_subdirectory_that_another_program_made_before_its_first_read(bench, mount):
     """inotifywait -r relies on it: the kernel holds that read back while cp -r makes a subdirectory."""
     (mount / "d").mkdir()
     with os.scandir(mount / "d") as entries:
-        (mount / "d/early").mkdir()
+        bench.run(["mkdir", mount / "d/early"])
         assert next(entries).name == "early"
-        (mount / "d/late").mkdir()
+        bench.run(["mkdir", mount / "d/late"])
         assert list(entries) == []
+    with os.scandir(mount / "d") as entries:
+        (mount / "d/own").mkdir()
+        assert sorted(entry.name for entry in entries) == ["early", "late"]
 
 
 def test_listing_does_not_follow_the_changes_of_other_hosts(mount, zk):
