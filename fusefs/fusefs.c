@@ -31,6 +31,7 @@
 #include "fusefs/runtime/serve.h"
 #include "fusefs/runtime/session_io.h"
 #include "fusefs/runtime/runtime.h"
+#include "fusefs/runtime/submounts.h"
 #include "client/zkc/zkc.h"
 #include "client/security.h"
 #include "client/libzookeeper/transport.h"
@@ -291,6 +292,7 @@ static void wait_ready(struct ready *ready)
         }
         return;
     }
+    atomic_store(&fs->device, submounts_device_at(fs->mountpoint));
     int err = event_helper_attach(fs->helper, fs->mountpoint);
     if (err) {
         log_warn("fusefs", "no inotify events: the event helper cannot reach the mount at %s: %s",

@@ -26,6 +26,13 @@ static int64_t is_same_process(const struct proc_query *p)
     return caller == 0 || opener == 0 ? PROC_QUERY_UNKNOWN : caller == opener;
 }
 
+/* After a takeover, requests can arrive before the device number has been recorded. */
+static int64_t find_submounts(struct fusefs *fs, const struct proc_query *p)
+{
+    dev_t device = atomic_load(&fs->device);
+    return submounts_look(p->thread, device ? device : submounts_device_at(fs->mountpoint), p->dir);
+}
+
 static int64_t find(struct fusefs *fs, struct proc_query *p)
 {
     switch (p->kind) {
@@ -56,7 +63,7 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
     case PROC_QUERY_IS_PRIVILEGED:
         return process_overrides_permissions(p->thread);
     case PROC_QUERY_SUBMOUNTS:
-        return submounts_look(p->thread, fs->mountpoint, p->dir);
+        return find_submounts(fs, p);
     default:
         return 0;
     }

@@ -76,6 +76,9 @@ struct fusefs {
     struct disk_cache *cache; /* NULL without cache_dir */
     struct fuse_session *se;  /* NULL until mounted */
     char *mountpoint;         /* owned */
+    /* The mount's device number, or 0 until it is known. Unlike the mount point, it stays valid if
+     * the mount is moved or covered. */
+    _Atomic dev_t device;
     struct worker_pool pool;
     sem_t receiving;           /* held by the worker that is reading /dev/fuse; see serve.c */
     bool can_map_direct_files; /* the kernel allows shared mappings with direct I/O */

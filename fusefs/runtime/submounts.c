@@ -18,13 +18,14 @@ enum field { ID, PARENT, DEVICE, ROOT, POINT, OPTIONS, FIELD_COUNT };
 
 struct line {
     char *fields[FIELD_COUNT];
+    bool is_fuse;
 };
 
 /* Splits the table in place, and appends a struct line to `lines` for each of its lines. */
 static void split_table(char *table, struct buf *lines)
 {
     for (char *text = strsep(&table, "\n"); text; text = strsep(&table, "\n")) {
-        struct line line;
+        struct line line = { .is_fuse = strstr(text, " - fuse") != NULL };
         for (int i = 0; i < FIELD_COUNT; i++) {
             line.fields[i] = strsep(&text, " ");
         }
@@ -86,8 +87,8 @@ enum submounts submounts_find(char *table, dev_t device, const char *dir)
     bool is_covered = false;
     for (size_t i = 0; i < count; i++) {
         char *const *fields = lines[i].fields;
-        if (strcmp(fields[DEVICE], number) != 0 || strncmp(fields[OPTIONS], "rw", 2) != 0 ||
-            !path_is_within(shown, fields[ROOT])) {
+        if (!lines[i].is_fuse || strcmp(fields[DEVICE], number) != 0 ||
+            strncmp(fields[OPTIONS], "rw", 2) != 0 || !path_is_within(shown, fields[ROOT])) {
             continue;
         }
         is_reachable = true;
@@ -101,12 +102,16 @@ enum submounts submounts_find(char *table, dev_t device, const char *dir)
     return is_covered ? SUBMOUNTS_SOME : is_reachable ? SUBMOUNTS_NONE : SUBMOUNTS_UNKNOWN;
 }
 
-enum submounts submounts_look(pid_t thread, const char *mountpoint, const char *dir)
+enum submounts submounts_look(pid_t thread, dev_t device, const char *dir)
 {
-    dev_t device = 0;
     char *table = process_read_whole(thread, "mountinfo");
-    bool is_known = table && mount_ref_device_at(mountpoint, &device) == 0;
-    enum submounts found = is_known ? submounts_find(table, device, dir) : SUBMOUNTS_UNKNOWN;
+    enum submounts found = table ? submounts_find(table, device, dir) : SUBMOUNTS_UNKNOWN;
     free(table);
     return found;
+}
+
+dev_t submounts_device_at(const char *mountpoint)
+{
+    dev_t device = 0;
+    return mount_ref_device_at(mountpoint, &device) == 0 ? device : 0;
 }

@@ -11,14 +11,17 @@
 
 #include "fusefs/core/actions.h"
 
-/* Examines the text of /proc/PID/mountinfo for the file system with this device number. `dir` is
+/* Examines the text of /proc/PID/mountinfo for the FUSE file system with this device. `dir` is
  * the directory's path from the root of that file system. The result is SUBMOUNTS_UNKNOWN unless
  * the table has a writable mount that contains the directory, because a process can drop lines from
  * its table by changing its root directory. The function modifies the text. */
 enum submounts submounts_find(char *table, dev_t device, const char *dir);
 
-/* Applies submounts_find to the thread's mount table, and to the file system that the daemon sees
- * at `mountpoint`. Returns SUBMOUNTS_UNKNOWN if the table cannot be read. */
-enum submounts submounts_look(pid_t thread, const char *mountpoint, const char *dir);
+/* Applies submounts_find to the thread's mount table. Returns SUBMOUNTS_UNKNOWN if the table cannot
+ * be read. */
+enum submounts submounts_look(pid_t thread, dev_t device, const char *dir);
+
+/* Returns the device number of the file system that the daemon sees at `mountpoint`, or 0. */
+dev_t submounts_device_at(const char *mountpoint);
 
 #endif

@@ -103,11 +103,17 @@ bool process_overrides_permissions(pid_t pid)
 }
 
 /* The simulated processes have nothing mounted inside the tree. */
-enum submounts submounts_look(pid_t thread, const char *mountpoint, const char *dir)
+enum submounts submounts_look(pid_t thread, dev_t device, const char *dir)
 {
-    (void)mountpoint;
+    (void)device;
     (void)dir;
     return find(thread) ? SUBMOUNTS_NONE : SUBMOUNTS_UNKNOWN;
+}
+
+dev_t submounts_device_at(const char *mountpoint)
+{
+    (void)mountpoint;
+    return 1;
 }
 
 bool process_is_alive(pid_t pid)

@@ -214,6 +214,20 @@ def test_list_does_not_reach_past_a_read_only_mount(bench, tree, mount, zk, prot
     assert result_of(bench, mount / "d/empty.d", sandbox, "mkdir 0755 x") == "applied"
 
 
+def test_mounts_below_the_directory_are_still_found_after_the_mount_point_is_covered(bench, tree, mount):
+    """The daemon must remember its device, because its mount point can come to show another file system."""
+    moved = bench.path("moved")
+    moved.mkdir()
+    bench.run(["mount", "--bind", mount.path, moved])
+    bench.run(["mount", "-t", "tmpfs", "cover", mount.path])
+    try:
+        sandbox = f"""unshare -m sh -c 'mount -o bind,ro {moved}/d/sub {moved}/d/sub && exec "$@"' sh"""
+        assert result_of(bench, moved / "d", sandbox, "delete any sub/b") == os.strerror(errno.EOPNOTSUPP)
+        assert result_of(bench, moved / "d", "", "delete any sub/b") == "applied"
+    finally:
+        bench.run(["umount", mount.path, moved])
+
+
 @pytest.mark.settings("pid-namespace")
 def test_list_of_a_caller_whose_mounts_are_unknown_is_refused(tree, mount, zk):
     fails_with(errno.EOPNOTSUPP, apply, mount / "d", "delete any a")

@@ -67,6 +67,7 @@ static void test_a_table_without_a_writable_way_to_the_directory_proves_nothing(
     (void)state;
     assert_int_equal(find("", "/"), SUBMOUNTS_UNKNOWN);
     assert_int_equal(find(DISK "30 20 0:50\n", "/"), SUBMOUNTS_UNKNOWN);
+    assert_int_equal(find("20 1 0:50 / / rw - tmpfs tmpfs rw\n", "/"), SUBMOUNTS_UNKNOWN);
     assert_int_equal(find(DISK VOLUME, "/apps"), SUBMOUNTS_UNKNOWN);
     assert_int_equal(find("30 20 0:50 / /zk ro - fuse.zkfs zk rw\n", "/"), SUBMOUNTS_UNKNOWN);
     assert_int_equal(find("30 20 0:500 / /zk rw - fuse.zkfs zk rw\n", "/"), SUBMOUNTS_UNKNOWN);
