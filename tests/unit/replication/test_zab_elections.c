@@ -111,6 +111,18 @@ static void test_E10_does_not_apply_after_the_learner_has_timed_out(void **state
     fini(&f);
 }
 
+/* A winner votes low after another voter has given it up. That voter is already waiting again, so
+ * following the winner at once would end the winner's next turn too early. */
+static void test_E10_does_not_apply_to_a_winner_that_votes_low(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_third(&f);
+    hear(&f, 3, (struct notification){ STATE_LOOKING, 3, 0, 3, f.z.current_epoch, 0, SLICE_NULL });
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
 static void test_E13_a_learner_dials_until_sync_limit(void **state)
 {
     (void)state;
@@ -337,6 +349,7 @@ int main(void)
         cmocka_unit_test(test_E10_the_learner_joins_the_round_and_counts_no_failure),
         cmocka_unit_test(test_E10_a_winner_that_keeps_stepping_down_is_given_up),
         cmocka_unit_test(test_E10_does_not_apply_after_the_learner_has_timed_out),
+        cmocka_unit_test(test_E10_does_not_apply_to_a_winner_that_votes_low),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
