@@ -163,15 +163,22 @@ def test_follower_without_a_reload_leaves_the_installed_file_untouched(ctl, moun
 WAKE_EVENTS = [(".zkfsctl-wake.conf~", {"CREATE", "ISDIR"}), (".zkfsctl-wake.conf~", {"MOVED_FROM", "ISDIR"})]
 
 
-@pytest.mark.parametrize("reload, events", [([], WAKE_EVENTS), (["--", "true"], [("conf", {"ATTRIB"})])], ids=["watched", "reloaded"])
-def test_watcher_of_the_directory_wakes_after_the_verification(bench, ctl, mount, near_state_dir, reload, events):
-    """A path unit misses the install during its job. The events are those that the working directory has raised before the
-    install, so a watcher that ignores the working directory does not restart its service again."""
+@pytest.mark.parametrize(
+    "reads_old_file, reload, events",
+    [(True, [], WAKE_EVENTS), (False, [], []), (True, ["--", "true"], [("conf", {"ATTRIB"})])],
+    ids=["woken-early", "not-woken-early", "reloaded"],
+)
+def test_watcher_of_the_directory_wakes_after_the_verification(bench, ctl, mount, near_state_dir, reads_old_file, reload, events):
+    """A path unit that has loaded the old file misses the install during its job. The events are those that the working
+    directory has raised before the install, so a watcher that ignores the working directory does not restart its service
+    again. Neither does monit, which polls the directory's timestamps and so rarely loads the old file."""
     (near_state_dir / "conf").write_text("one")
     mount.write("conf", b"two")
     words = ["follow", mount / "conf", "--to", near_state_dir / "conf", "--group", mount / "group", "--settle", 0, "--timeout", "1h"]
+    words += ["--check", f"cat {near_state_dir}/conf" if reads_old_file else "true"]
     follower = ctl.start(*words, "--verify", "touch busy; until [ -e go ]; do sleep 0.02; done", *reload)
     wait_for("the verification runs", bench.path("busy").exists)
+    assert (near_state_dir / "conf").read_text() == "two"
     watcher = Inotify(bench, near_state_dir, [near_state_dir], events=["create", "delete", "move", "attrib", "close_write"])
     try:
         bench.path("go").touch()
