@@ -82,13 +82,13 @@ static void put_creation(const struct dir_update *u, const struct dir_entry *e, 
     bool needs_owner = p->user != DIR_UPDATE_NO_USER && !p->has_metadata;
     if (needs_owner && u->creator.may_set_owners) {
         buf_printf(out, "owner %u %u\n", (unsigned)p->user, (unsigned)p->group);
-        mode |= e->is_directory ? p->mode & (S_ISGID | S_ISVTX) : 0;
+        mode |= e->is_directory ? p->mode & S_ISGID : 0;
     } else if (needs_owner) {
         mode = narrow_mode(u, e);
     }
     if (e->is_directory) {
         /* The owner must be able to replace the entries later, or to delete an expired copy. */
-        buf_printf(out, "mkdir %04o ", (unsigned)(mode | S_IRWXU));
+        buf_printf(out, "mkdir %04o ", (unsigned)(mode | S_IRWXU | (p->mode & S_ISVTX)));
         put_path(u, e, out);
     } else {
         buf_printf(out, "create %04o ", (unsigned)mode);

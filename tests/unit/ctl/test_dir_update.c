@@ -67,6 +67,19 @@ static void test_mode_is_narrowed_unless_the_entry_gets_its_group(void **state)
     dir_value_clear(&to);
 }
 
+/* Without the sticky bit, every user could delete the files of others from such a directory. */
+static void test_directory_keeps_its_sticky_bit_whoever_owns_it(void **state)
+{
+    struct dir_value to = { 0 };
+    struct dir_update u = { .from = &(struct dir_value){ 0 }, .to = &to, .name = "1" };
+    (void)state;
+    add(&to, "", NULL, 0, 01777);
+    assert_list(&u, "zkfs-update 1\nmkdir 1777 1\nend 1\n");
+    to.entries[0].protection.user = DIR_UPDATE_NO_USER;
+    assert_list(&u, "zkfs-update 1\nmkdir 1777 1\nend 1\n");
+    dir_value_clear(&to);
+}
+
 static void test_encoding_keeps_names_and_bytes_and_never_looks_padded(void **state)
 {
     struct dir_value d = { 0 };
@@ -96,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_list_checks_every_entry_and_deletes_from_the_bottom_up),
         cmocka_unit_test(test_mode_is_narrowed_unless_the_entry_gets_its_group),
+        cmocka_unit_test(test_directory_keeps_its_sticky_bit_whoever_owns_it),
         cmocka_unit_test(test_encoding_keeps_names_and_bytes_and_never_looks_padded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
