@@ -298,11 +298,14 @@ static void fill_buffer(struct readdir *rd)
     on_entry_read(rd, ZOK);
 }
 
+/* If the read has failed, the handle takes the cached names. If none are cached, it keeps its own,
+ * because the directory would otherwise appear to be empty. */
 static void on_names_read(void *arg, int rc)
 {
     struct readdir *rd = arg;
-    (void)rc; /* without an answer the names are those that we have */
-    if (dir_handle_renew(rd->r.core, rd->d)) {
+    const struct inode *dir = rd->d->dir;
+    bool are_unknown = rc != ZOK && !dir->dead && !dir->dir.listing;
+    if (are_unknown || dir_handle_renew(rd->r.core, rd->d)) {
         fill_buffer(rd);
     } else {
         reply_err(&rd->r, ENOMEM);

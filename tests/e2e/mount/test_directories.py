@@ -6,7 +6,10 @@ import threading
 import time
 
 import pytest
+from kazoo.exceptions import NoAuthError
+from kazoo.security import make_acl
 
+from harness import rawzk
 from harness.tree import create_children
 from harness.waiting import wait_for
 
@@ -226,6 +229,24 @@ def test_listing_includes_a_subdirectory_that_another_program_made_before_its_fi
     with os.scandir(mount / "d") as entries:
         (mount / "d/own").mkdir()
         assert sorted(entry.name for entry in entries) == ["early", "late"]
+
+
+def test_open_listing_keeps_its_names_if_they_cannot_be_read_again(bench, new_mount, tap, zk):
+    """An empty listing would make a program such as rsync --delete remove its copies."""
+    zk.create("/d/kept", makepath=True)
+    mount = new_mount(hosts=tap.hosts)
+
+    def deny_reading(request):
+        if (request.op, request.path) == (rawzk.GET_CHILDREN2, "/e") and "e" in zk.get_children("/"):
+            zk.set_acls("/e", [make_acl("world", "anyone", admin=True, delete=True)])
+
+    tap.on_request = deny_reading
+    with os.scandir(mount / "d") as entries:
+        (mount / "d").rename(mount / "e")  # The mount forgets the names, and asks for them again.
+        with pytest.raises(NoAuthError):
+            zk.get_children("/e")
+        bench.run(["mkdir", mount / "other"])
+        assert [entry.name for entry in entries] == ["kept"]
 
 
 def test_listing_does_not_follow_the_changes_of_other_hosts(mount, zk):
