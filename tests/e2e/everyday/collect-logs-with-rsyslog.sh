@@ -16,7 +16,8 @@ soon grep here "$THERE/logs/all"
 echo there >> "$THERE/logs/app"
 soon grep there logs/all
 mv logs/app logs/app.1
-echo new > logs/app
+# O_EXCL gives the new log its final inode number at once; see docs/mount/programs.md.
+(set -C; echo new > logs/app)
 soon grep new "$THERE/logs/all"
 kill %%
 wait
