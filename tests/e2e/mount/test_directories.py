@@ -231,7 +231,7 @@ def test_listing_includes_a_subdirectory_that_another_program_made_before_its_fi
         assert sorted(entry.name for entry in entries) == ["early", "late"]
 
 
-def test_open_listing_keeps_its_names_if_they_cannot_be_read_again(bench, new_mount, tap, zk):
+def test_open_listing_keeps_its_names_if_they_cannot_be_read_again(bench, tap, new_mount, zk):
     """An empty listing would make a program such as rsync --delete remove its copies."""
     zk.create("/d/kept", makepath=True)
     mount = new_mount(hosts=tap.hosts)
