@@ -15,7 +15,7 @@ import pytest
 
 from harness import rawzk as z
 from harness import write_as
-from harness.bench import DROPPED_SAVE
+from harness.bench import DISCARDED_APPEND, DROPPED_SAVE
 from harness.ensemble import Ensemble
 from harness.files import fails_with
 from harness.mounts import helper_and_begin, helper_of, helpers
@@ -129,7 +129,8 @@ print("go", flush=True)
 @long_sessions
 def test_every_operation_can_be_interrupted(bench, server, tap, new_mount, zk):
     """^C works while the ensemble is silent, whatever a process waits for."""
-    bench.expect_log(DROPPED_SAVE + " path=/(hot|cold)")  # the operations conflict, and their callers are killed
+    # The operations conflict, and their callers are killed. For example, the unlink can precede the append.
+    bench.expect_log(DROPPED_SAVE + " path=/(hot|cold)", DISCARDED_APPEND + "path=/hot ")
     zk.create("/dir", None)
     for name in ("hot", "cold", "cold2", "cold3", "dir/f"):
         zk.create(f"/{name}", b"0123456789")
