@@ -374,7 +374,14 @@ void tree_watch_check(struct core *core, struct inode *dir)
     unwatch(core, dir, on_unwatched);
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {
-        watch_state_step(&list_entry(l, struct inode, sibling)->watch, WATCH_ALL_FIRED);
+        struct inode *child = list_entry(l, struct inode, sibling);
+        bool was_watched = watch_has_data(child->watch);
+        watch_state_step(&child->watch, WATCH_ALL_FIRED);
+        /* The client library still has the child's watch, and would restore it after a reconnect.
+         * Record it as a stray watch, so that it is removed together with the inode. */
+        if (was_watched && !child->dir.listing) {
+            watch_state_step(&child->watch, WATCH_CHILDREN_DROPPED);
+        }
     }
 }
 

@@ -100,6 +100,26 @@ static void test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_remove
     close_session();
 }
 
+/* After a reconnect, the client library would restore that watch, and nobody would remove it. */
+static void test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended(void **state)
+{
+    (void)state;
+    pass_time();
+    answer_rc("unwatch /f", ZOK);
+    struct inode *root = core->cache.table.root;
+    inode_add(&core->cache.table, root, "/d", INODE_DIR)->nlookup = 1;
+    struct inode *file = inode_add(&core->cache.table, root, "/g", INODE_FILE);
+    file->nlookup = 1;
+    file->watch.own = WATCH_DATA;
+    inode_need_tree_watch(root)->is_requested = true;
+    tree_watch_check(core, root);
+    answer_rc("unwatch tree /", ZOK);
+    inode_forget(&core->cache.table, file, 1);
+    pass_time();
+    pass_time();
+    answer_rc("unwatch /g", ZOK);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -109,6 +129,7 @@ int main(void)
         TEST(test_child_watch_of_an_earlier_inode_is_removed_with_the_next),
         TEST(test_who_comes_back_while_they_are_removed_looks_again),
         TEST(test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed),
+        TEST(test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
