@@ -3,6 +3,7 @@
 
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/unwatch.h"
+#include "fusefs/core/tree/listing.h"
 
 static const struct Stat stat_now = { .czxid = 5, .mzxid = 5, .pzxid = 5, .dataLength = 2 };
 
@@ -120,6 +121,17 @@ static void test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ende
     answer_rc("unwatch /g", ZOK);
 }
 
+static void test_takeover_state_learns_that_a_listing_is_no_longer_watched(void **state)
+{
+    (void)state;
+    struct inode *dir = inode_add(&core->cache.table, core->cache.table.root, "/d", INODE_DIR);
+    dir->nlookup = 1;
+    dir->dir.listing = listing_new(NULL, 0);
+    list_remove(&dir->dirty.link); /* as a save does */
+    inode_disarm(&core->cache.table, dir);
+    assert_false(list_is_empty(&dir->dirty.link));
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -130,6 +142,7 @@ int main(void)
         TEST(test_who_comes_back_while_they_are_removed_looks_again),
         TEST(test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed),
         TEST(test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended),
+        TEST(test_takeover_state_learns_that_a_listing_is_no_longer_watched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
