@@ -591,8 +591,7 @@ static void on_perms(void *arg, const struct zkc_result *result)
     end_read(r);
 }
 
-/* Records that the server may have a child watch that is of no use yet, so that it is removed with the inode. */
-static void note_stray_watch(struct inode *inode)
+void fetch_note_stray_watch(struct inode *inode)
 {
     if (inode && !inode->dir.listing && !watch_has_children(inode->watch)) {
         watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
@@ -607,7 +606,7 @@ static void on_look(void *arg, const struct zkc_result *result)
                          !(perms_of_mount(r->core, result->acl) & ZOO_PERM_READ);
     bool has_failed = result->rc == ZBADARGUMENTS || result->rc == ZNOAUTH || is_unreadable;
     if (has_failed || (result->rc == ZOK && !result->is_covered && !result->has_no_children)) {
-        note_stray_watch(find_subject(r));
+        fetch_note_stray_watch(find_subject(r));
     }
     if (has_failed) {
         fetch_request_stat(r);

@@ -114,4 +114,9 @@ void fetch_children(struct core *core, struct inode *dir, struct fetch_batch *ar
  * children are freed. The directory's listing must be known. */
 bool fetch_is_partial(struct core *core, struct inode *dir);
 
+/* Records that the session may have watches on the znode that the mount does not rely on. The mount
+ * removes those watches when it frees the inode. Does nothing if `inode` is NULL, or if the inode
+ * has a listing or a child watch that is in use. */
+void fetch_note_stray_watch(struct inode *inode);
+
 #endif

@@ -377,10 +377,9 @@ void tree_watch_check(struct core *core, struct inode *dir)
         struct inode *child = list_entry(l, struct inode, sibling);
         bool was_watched = watch_has_data(child->watch);
         watch_state_step(&child->watch, WATCH_ALL_FIRED);
-        /* The client library still has the child's watch, and would restore it after a reconnect.
-         * Record it as a stray watch, so that it is removed together with the inode. */
-        if (was_watched && !child->dir.listing) {
-            watch_state_step(&child->watch, WATCH_CHILDREN_DROPPED);
+        if (was_watched) {
+            /* The client library still has the child's watch, and restores it after a reconnect. */
+            fetch_note_stray_watch(child);
         }
     }
 }
