@@ -101,7 +101,8 @@ static void test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_remove
     close_session();
 }
 
-/* After a reconnect, the client library would restore that watch, and nobody would remove it. */
+/* The mount must remove the file's watch, because the client library would otherwise restore it
+ * after each reconnect. */
 static void test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended(void **state)
 {
     (void)state;

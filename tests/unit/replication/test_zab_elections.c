@@ -111,8 +111,9 @@ static void test_E10_does_not_apply_after_the_learner_has_timed_out(void **state
     fini(&f);
 }
 
-/* A winner votes low after another voter has given it up. That voter is already waiting again, so
- * following the winner at once would end the winner's next turn too early. */
+/* A winner votes with zxid 0 after another voter has failed to reach it. If this learner voted
+ * again at once, the voters would also give the winner up sooner, perhaps before its port
+ * has opened. */
 static void test_E10_does_not_apply_to_a_winner_that_votes_low(void **state)
 {
     (void)state;
@@ -123,7 +124,7 @@ static void test_E10_does_not_apply_to_a_winner_that_votes_low(void **state)
     fini(&f);
 }
 
-/* Such a winner also votes with zxid 0, but it has lost its epoch too, and will not win again. */
+/* An emptied winner also votes with zxid 0, but it has lost its epoch and will not win again. */
 static void test_E10_applies_to_a_winner_that_has_restarted_on_an_empty_disk(void **state)
 {
     (void)state;
