@@ -375,7 +375,7 @@ void tree_watch_check(struct core *core, struct inode *dir)
     watch_state_step(&dir->watch, WATCH_FORGOTTEN);
     list_for_each (l, &dir->children) {
         struct inode *child = list_entry(l, struct inode, sibling);
-        bool was_watched = watch_has_data(child->watch);
+        bool was_watched = watch_own_of(child->watch) != WATCH_NONE;
         watch_state_step(&child->watch, WATCH_ALL_FIRED);
         if (was_watched) {
             /* The client library still has the child's watch, and restores it after a reconnect. */

@@ -133,6 +133,29 @@ static void test_takeover_state_learns_that_a_listing_is_no_longer_watched(void 
     assert_false(list_is_empty(&dir->dirty.link));
 }
 
+/* The end of the recursive watch makes the mount distrust the subdirectory's listing, but the
+ * server still has the child watch that came with that listing. */
+static void test_child_watch_of_a_subdirectory_is_removed_after_the_tree_watch_has_ended(void **state)
+{
+    (void)state;
+    pass_time();
+    answer_rc("unwatch /f", ZOK);
+    struct inode *root = core->cache.table.root;
+    struct inode *dir = inode_add(&core->cache.table, root, "/d", INODE_DIR);
+    dir->nlookup = 1;
+    dir->watch.own = WATCH_BOTH;
+    dir->dir.listing = listing_new(NULL, 0);
+    inode_need_tree_watch(root)->is_requested = true;
+    tree_watch_check(core, root);
+    answer_rc("unwatch tree /", ZOK);
+    inode_forget(&core->cache.table, dir, 1);
+    pass_time();
+    pass_time();
+    assert_non_null(next_question());
+    assert_true(next_question()->flags & UNWATCH_CHILDREN);
+    answer_rc("unwatch /d", ZOK);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -143,6 +166,7 @@ int main(void)
         TEST(test_who_comes_back_while_they_are_removed_looks_again),
         TEST(test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed),
         TEST(test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended),
+        TEST(test_child_watch_of_a_subdirectory_is_removed_after_the_tree_watch_has_ended),
         TEST(test_takeover_state_learns_that_a_listing_is_no_longer_watched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
