@@ -41,7 +41,6 @@ bool compat_keeps_pages(const struct inode *inode, bool is_selected)
 const struct compat_hooks compat_hook_table = {
     .open_reader = open_reader,
     .note_cached_read = page_cache_note_read,
-    .note_new_pages = page_cache_note_new_pages,
     .is_in_cached_pass = page_cache_is_in_pass,
     .advance_cached_readers = page_cache_advance_readers,
     .are_pages_current = page_cache_is_current,

@@ -166,7 +166,7 @@ void page_cache_note_write(struct inode *inode)
 /* Records that the kernel is reading new pages of the file. From now on, page_cache_may_revert is
  * false for every handle of the inode. This affects which version of the file save_file records for
  * a handle, so the affected handles are marked as dirty. */
-void page_cache_note_new_pages(struct inode *inode)
+static void note_new_pages(struct inode *inode)
 {
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
@@ -214,9 +214,10 @@ void page_cache_note_read(struct handle *h, off_t offset)
     bool is_first = offset == 0 && !handle_find(inode, page_cache_is_stale);
     h->cached->paged_ms = h->core->now.ms;
     h->cached->poll_reports = 0;
-    page_cache_note_new_pages(inode);
-    if (inode->pages->mzxid != h->value->mzxid) {
-        inode->pages->mzxid = has_none || is_first ? h->value->mzxid : PAGES_UNSURE;
+    note_new_pages(inode);
+    int64_t mzxid = h->value ? h->value->mzxid : inode->stat.mzxid;
+    if (inode->pages->mzxid != mzxid) {
+        inode->pages->mzxid = has_none || is_first ? mzxid : PAGES_UNSURE;
     }
 }
 

@@ -101,11 +101,6 @@ void page_cache_forget(struct inode *inode);
 /* Records a local write, which may change the file size that the kernel has cached. */
 void page_cache_note_write(struct inode *inode);
 
-/* Records that the kernel is reading new pages of the file, which may be an in-memory file.
- * Afterwards, page_cache_revert can no longer switch any handle back to its previous version of the
- * file. */
-void page_cache_note_new_pages(struct inode *inode);
-
 /*
  * Finds the handle that this thread has just opened and is now truncating, and stores it or NULL in
  * *out. With -o page_cache, O_TRUNC arrives as a SETATTR after the OPEN, because an atomic O_TRUNC
@@ -121,7 +116,9 @@ int page_cache_find_truncated(const struct inode *inode, pid_t thread, struct ha
  * the kernel has cached is then wrong. */
 bool page_cache_revert(struct handle *h, off_t offset);
 
-/* Records that the kernel is reading pages of the version of the file that h holds. */
+/* Records that the kernel is reading pages of the version of the file that h holds. If h holds no
+ * version, the pages are those of an in-memory file. Afterwards, page_cache_revert can no longer
+ * switch any handle back to its previous version of the file. */
 void page_cache_note_read(struct handle *h, off_t offset);
 
 /* Switches handles that use the page cache from an older version of the file to the current

@@ -19,7 +19,6 @@ struct compat_hooks {
     /* Hooks for reading files. See compat/page_cache.h and compat/replacers.h. */
     void (*open_reader)(struct handle *h, struct fuse_file_info *fi);
     void (*note_cached_read)(struct handle *h, off_t offset);
-    void (*note_new_pages)(struct inode *inode);
     bool (*is_in_cached_pass)(const struct handle *h);
     void (*advance_cached_readers)(struct inode *inode);
     bool (*are_pages_current)(const struct inode *inode);

@@ -165,7 +165,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     }
     if (memfile_is(h->inode) && !h->value) {
         if (h->cached) {
-            h->core->compat->note_new_pages(h->inode);
+            h->core->compat->note_cached_read(h, offset);
         }
         *len = handle_size(h);
         pass_note_read(&h->reader.pass, (size_t)offset, *len);

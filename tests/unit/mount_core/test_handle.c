@@ -6,6 +6,7 @@
 
 #include "fusefs/core/compat/page_cache.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/orphan.h"
 #include "tests/lib/alloc_fault.h"
 
 static struct inode *file; /* "/f" with "abc", covered by its watches */
@@ -282,6 +283,28 @@ static void test_so_he_does_if_the_new_version_has_not_been_read(void **state)
     handle_release(h);
 }
 
+/* The kernel requests no pages for the second reader, because it has them already. That is no sign
+ * that the kernel has missed the switch to the last version. */
+static void test_reader_of_an_unlinked_file_starts_over_with_the_pages_of_another(void **state)
+{
+    (void)state;
+    struct fuse_file_info fi;
+    struct handle *first = open_reader(&fi, NOW_MS);
+    struct handle *second = open_reader(&fi, NOW_MS);
+    assert_reads(first, 0, "abc");
+    change("longer", 2, NOW_MS);
+    orphan_keep(core, file, NULL);
+    cache_learn_gone(&core->cache, file);
+    grow_old(first);
+    grow_old(second);
+    assert_false(continues_at(first, 0));
+    assert_reads(first, 0, "longer");
+    assert_false(continues_at(second, 0));
+    assert_int_equal(getattr_size(second, (struct proc_query){ .found = 2 }), strlen("longer"));
+    handle_release(second);
+    handle_release(first);
+}
+
 /* A successor gets the version that a reader has left only until any reader fetches new pages. */
 static void test_new_pages_mark_another_reader_that_could_revert(void **state)
 {
@@ -538,6 +561,7 @@ int main(void)
         TEST(test_overtaken_cached_reader_ends_its_pass_first),
         TEST(test_cached_reader_of_whom_the_kernel_has_not_heard_goes_on_in_the_old_version),
         TEST(test_so_he_does_if_the_new_version_has_not_been_read),
+        TEST(test_reader_of_an_unlinked_file_starts_over_with_the_pages_of_another),
         TEST(test_new_pages_mark_another_reader_that_could_revert),
         TEST(test_new_readers_are_direct_while_one_may_be_at_an_old_version),
         TEST(test_cached_reader_who_has_read_nothing_gets_what_he_opened),
