@@ -124,14 +124,15 @@ static void test_E10_does_not_apply_to_a_winner_that_votes_low(void **state)
     fini(&f);
 }
 
-/* An emptied winner also votes with zxid 0, but it has lost its epoch and will not win again. */
-static void test_E10_applies_to_a_winner_that_has_restarted_on_an_empty_disk(void **state)
+/* If this learner voted again at once, the emptied winner would elect it, although it may lack
+ * writes that the winner had. While the learner dials, a server with those writes can return. */
+static void test_E10_does_not_apply_to_a_winner_with_an_emptied_disk(void **state)
 {
     (void)state;
     struct fixture f;
     elect_the_third(&f);
     hear(&f, 3, (struct notification){ STATE_LOOKING, 3, 0, 3, 0, 0, SLICE_NULL });
-    assert_int_equal(f.z.role, STATE_LOOKING);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
     fini(&f);
 }
 
@@ -362,7 +363,7 @@ int main(void)
         cmocka_unit_test(test_E10_a_winner_that_keeps_stepping_down_is_given_up),
         cmocka_unit_test(test_E10_does_not_apply_after_the_learner_has_timed_out),
         cmocka_unit_test(test_E10_does_not_apply_to_a_winner_that_votes_low),
-        cmocka_unit_test(test_E10_applies_to_a_winner_that_has_restarted_on_an_empty_disk),
+        cmocka_unit_test(test_E10_does_not_apply_to_a_winner_with_an_emptied_disk),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
