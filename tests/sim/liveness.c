@@ -40,7 +40,7 @@ enum wait {
     WAIT_SILENT_LEADER,   /* a learner still has a link to a leader that is gone */
     WAIT_STEPPED_DOWN,    /* a learner dials a server that is looking in a later round */
     WAIT_LOOKING_LEADER,  /* a learner dials a server that is looking, but in no later round */
-    WAIT_EMPTIED_WINNER,  /* a learner dials a server that has lost the history that elected it */
+    WAIT_EMPTIED,         /* a learner dials a server that is looking, and one of them is emptied */
     WAIT_NO_LEADER,       /* a learner dials a server that follows another one */
     WAIT_GONE_CANDIDATE,  /* a learner, or the server that it dials, dials a lost server */
     WAIT_BACKOFF,         /* a learner pauses before it dials */
@@ -53,17 +53,16 @@ enum wait {
 };
 
 static const char *const wait_names[WAITS] = {
-    "silent-leader",   "stepped-down",   "looking-leader", "emptied-winner",
-    "no-leader",       "gone-candidate", "backoff",        "gone-voter",
-    "silent-follower", "transfer",       "votes",          "work",
+    "silent-leader", "stepped-down", "looking-leader",  "emptied",  "no-leader", "gone-candidate",
+    "backoff",       "gone-voter",   "silent-follower", "transfer", "votes",     "work",
 };
 
 /* Only syncLimit or initLimit ends these waits, as docs/reference/elections.md says. A server that
  * gave up sooner could cut off the last copy of a txn (E10, E13, E14). */
 static bool is_excused(enum wait wait)
 {
-    return wait == WAIT_LOOKING_LEADER || wait == WAIT_EMPTIED_WINNER ||
-           wait == WAIT_GONE_CANDIDATE || wait == WAIT_GONE_VOTER;
+    return wait == WAIT_LOOKING_LEADER || wait == WAIT_EMPTIED || wait == WAIT_GONE_CANDIDATE ||
+           wait == WAIT_GONE_VOTER;
 }
 
 static bool can_reach(const struct world *w, int32_t from, int32_t to)
@@ -105,8 +104,10 @@ static enum wait wait_of_learner(struct world *w, int32_t server, const struct z
     if (other->role != STATE_LOOKING) {
         return other->role == STATE_LEADING ? WAIT_WORK : WAIT_NO_LEADER;
     }
-    if (other->history.logged_zxid < z->election.current.zxid) {
-        return WAIT_EMPTIED_WINNER;
+    bool is_one_empty = other->history.logged_zxid == 0 || z->history.logged_zxid == 0;
+    if (other->history.logged_zxid < z->election.current.zxid ||
+        (is_one_empty && z->election.current.peer_epoch > 0)) {
+        return WAIT_EMPTIED;
     }
     bool is_later = other->election.logical_clock > z->election.current.election_epoch;
     return is_later ? WAIT_STEPPED_DOWN : WAIT_LOOKING_LEADER;

@@ -136,6 +136,47 @@ static void test_E10_does_not_apply_to_a_winner_with_an_emptied_disk(void **stat
     fini(&f);
 }
 
+/* The vote that elected this winner already had zxid 0, so only its epoch shows the loss. */
+static void test_E10_does_not_apply_to_a_winner_that_voted_low_and_was_emptied(void **state)
+{
+    (void)state;
+    struct fixture f;
+    init(&f, 1, at_4_10);
+    lengthen_limits(&f);
+    hear(&f, 3, (struct notification){ STATE_LOOKING, 3, 0, 2, 5, 0, SLICE_NULL });
+    tick(&f, FINALIZE_MS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    hear(&f, 3, (struct notification){ STATE_LOOKING, 3, 0, 3, 0, 0, SLICE_NULL });
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
+/* A learner without data may have lost writes that the winner lacks. In a new ensemble, the winner
+ * has no data either. */
+static void test_E10_applies_to_a_learner_without_data_only_in_a_new_ensemble(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t zxid;
+        int64_t epoch;
+        enum server_state role;
+    } winners[] = { { LAST_ZXID, 4, STATE_FOLLOWING }, { 0, 0, STATE_LOOKING } };
+    for (size_t i = 0; i < sizeof(winners) / sizeof(winners[0]); i++) {
+        struct notification vote = { STATE_LOOKING,    3, winners[i].zxid, 2,
+                                     winners[i].epoch, 0, SLICE_NULL };
+        struct fixture f;
+        init(&f, 1, without_txn);
+        lengthen_limits(&f);
+        hear(&f, 3, vote);
+        tick(&f, FINALIZE_MS);
+        assert_int_equal(f.z.role, STATE_FOLLOWING);
+        vote.election_epoch++;
+        hear(&f, 3, vote);
+        assert_int_equal(f.z.role, winners[i].role);
+        fini(&f);
+    }
+}
+
 static void test_E13_a_learner_dials_until_sync_limit(void **state)
 {
     (void)state;
@@ -364,6 +405,8 @@ int main(void)
         cmocka_unit_test(test_E10_does_not_apply_after_the_learner_has_timed_out),
         cmocka_unit_test(test_E10_does_not_apply_to_a_winner_that_votes_low),
         cmocka_unit_test(test_E10_does_not_apply_to_a_winner_with_an_emptied_disk),
+        cmocka_unit_test(test_E10_does_not_apply_to_a_winner_that_voted_low_and_was_emptied),
+        cmocka_unit_test(test_E10_applies_to_a_learner_without_data_only_in_a_new_ensemble),
         cmocka_unit_test(test_E11_a_winner_without_a_txn_votes_for_the_voter_that_gave_up),
         cmocka_unit_test(test_E11_the_vote_for_a_substitute_ends_after_sync_limit),
         cmocka_unit_test(test_E11_a_voter_that_cannot_lead_is_no_substitute),
