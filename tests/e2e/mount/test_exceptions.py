@@ -64,6 +64,18 @@ def test_mapping_past_the_cut_raises_sigbus(bench, mount, zk, f):
     assert reader.returncode == -signal.SIGBUS
 
 
+@pytest.mark.parametrize("syncs, expected", [(False, b"first"), (True, b"second")])
+def test_unsaved_writes_prevail_in_a_removed_file(f, syncs, expected):
+    with open(f, "wb", buffering=0) as first:
+        first.write(b"first")
+        if syncs:
+            os.fsync(first.fileno())
+        f.write_bytes(b"second")
+        with open(f, "rb", buffering=0) as reader:
+            f.unlink()
+            assert reader.read() == expected
+
+
 def test_pages_of_a_mapped_writer_are_shared(zk, f):
     with open(f, "r+b", buffering=0) as writer, mapping_of(writer) as own, open(f, "rb") as reader:
         assert own[:3] == b"ooo"
