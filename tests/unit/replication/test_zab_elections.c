@@ -136,7 +136,7 @@ static void test_E10_does_not_apply_to_a_winner_with_an_emptied_disk(void **stat
     fini(&f);
 }
 
-/* The vote that elected this winner already had zxid 0, so only its epoch shows the loss. */
+/* This winner was elected with zxid 0, so the loss of its disk does not lower its zxid. */
 static void test_E10_does_not_apply_to_a_winner_that_voted_low_and_was_emptied(void **state)
 {
     (void)state;
