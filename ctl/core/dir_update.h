@@ -3,7 +3,7 @@
 #define CTL_CORE_DIR_UPDATE_H
 
 /* Builds the list of operations that turns one version of a directory into another. The caller
- * writes the list to .zk/update, which applies it as one transaction (docs/reference/update.md).
+ * writes the list to .zk/update, which applies it as one transaction (docs/mount/control-files.md).
  * This module does no I/O. */
 #include <sys/types.h>
 

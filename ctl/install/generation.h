@@ -6,7 +6,7 @@
  * Detects whether a transaction has changed a directory while its files were being read one by one.
  * A transaction normally changes the mzxid of the directory to which it was sent, and of each
  * directory between that one and a changed entry. It does so by setting the directory's data to
- * null again; docs/reference/update.md lists the exceptions. The reader therefore compares each
+ * null again; docs/mount/control-files.md lists the exceptions. The reader therefore compares each
  * directory's mzxid before and after it reads the entries.
  */
 #include "ctl/install/content.h"

@@ -4,7 +4,7 @@
 
 /*
  * Parses the list of checks and changes that a program writes to the control file .zk/update of a
- * directory. docs/reference/update.md defines the format, which is a released interface. The parser
+ * directory. docs/mount/control-files.md defines the format, which is a released interface. The parser
  * checks only the syntax, and knows nothing about the znodes. This module does no I/O.
  */
 #include <stdbool.h>

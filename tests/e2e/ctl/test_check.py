@@ -213,7 +213,7 @@ def test_names_of_findings(bench):
     assert done.returncode == 2 and "did you mean open-acl?" in done.stderr
     script = f'. {REPO}/completions/zkfsctl; COMP_WORDS=("$0" check --ignore "") COMP_CWORD=3; _zkfsctl "$0" ""; echo "${{COMPREPLY[@]}}"'
     names = bench.run(["bash", "-c", script, ZKFSCTL]).stdout.split()
-    assert "open-acl" in names and names == re.findall(r"^### `(.+)`$", (REPO / "docs/reference/check.md").read_text(), re.M)
+    assert "open-acl" in names and names == re.findall(r"^#### `(.+)`$", (REPO / "docs/reference/operating.md").read_text(), re.M)
 
 
 @pytest.mark.parametrize("width, depth", [(1500, 1), (900, 1), (12, 3), (1, 40)])

@@ -18,15 +18,13 @@ SHELL = "docs/server/from-apache.md"
 # Each with the host where `$ ` is typed.
 ENSEMBLE = {
     "docs/server/setup.md": "admin",
-    "docs/reference/observers.md": "admin",
-    "docs/reference/elections.md": "admin",
+    "docs/reference/members.md": "admin",
     "docs/install.md": "admin",
     "docs/mount/semantics.md": "web1",
     "docs/mount/recipes.md": "web1",
     "docs/mount/publish.md": "web1",
     "docs/server/security.md": "admin",
-    "docs/reference/server-tls.md": "admin",
-    "docs/reference/server-logins.md": "admin",
+    "docs/reference/server-security.md": "admin",
     "docs/mount/security.md": "admin",
     "docs/man/zkfs.8": "app",
     "docs/man/zkserver.8": "app",

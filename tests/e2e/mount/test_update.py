@@ -117,7 +117,7 @@ def test_sync_shows_a_name_that_the_kernel_has_cached_as_missing(tree, tap, new_
 
 
 def test_the_script_of_the_manual(bench, mount, zk):
-    (_, script), = read_blocks("docs/reference/update.md")
+    (script,) = [text for _, text in read_blocks("docs/mount/control-files.md") if ".zk/update" in text]
     for name in "cert.pem", "key.pem":
         zk.create(f"/tls/{name}", b"old", makepath=True)
         bench.path(name).write_bytes(name.encode() + ANY_BYTES)
