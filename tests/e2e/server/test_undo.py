@@ -21,8 +21,9 @@ def tool(bench, *args, status=0):
 
 
 def undo_recipe(server):
-    section = (REPO / "docs/server/undo.md").read_text().split("## Undo a mistake")[1]
-    export, import_ = re.search(r"(?m)^\$ zkserver (export .*) \| zkcli (.*)", section).groups()
+    """The page's command, for all of an open /app. The page's transcript plays it on a private subtree."""
+    section = (REPO / "docs/server/undo.md").read_text().split("## Undo a mistake")[1].replace("/app/db", "/app")
+    export, import_ = re.search(r"(?m)^\$ zkserver (export .*) \| zkcli .* (import .*)", section).groups()
     return f"{ZKSERVER} {export} {server.config} | {ZKCLI} -server {server.hosts} {import_}"
 
 
