@@ -23,6 +23,7 @@ ENSEMBLE = {
     "docs/mount/semantics.md": "web1",
     "docs/mount/recipes.md": "web1",
     "docs/mount/publish.md": "web1",
+    "docs/reference/rollouts.md": "web1",
     "docs/server/security.md": "admin",
     "docs/reference/server-security.md": "admin",
     "docs/mount/security.md": "admin",
