@@ -33,6 +33,7 @@ enum zab_mutant {
     MUTANT_E15, /* a voter drops a candidate that gets no quorum */
     MUTANT_F1,  /* who starts with another zoo.cfg takes its members for those in force */
     MUTANT_F2,  /* a leader begins an epoch for the members in its file without a quorum of the old ones */
+    MUTANT_F3,  /* an observer saves #heeded when its zoo.cfg catches up, so old files seem new */
     MUTANT_F8,  /* a member record that is older than the data is trusted */
     MUTANT_F14, /* the list of a member that has served alone prevails, whatever the others have acknowledged */
     MUTANT_I1,  /* database identities are not compared */

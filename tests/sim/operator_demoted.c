@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The story `demoted` (F3). Server 1, the founder, starts as the only member. The other servers join
+ * it and then take over the votes, and only then does the operator update the founder's zoo.cfg.
+ * The founder stops and misses some writes. After a power cut it starts first, with its first
+ * zoo.cfg. That file has already been applied, so the founder must remain an observer and wait.
+ *
+ * The story has no random faults, so that each run reaches the last step. The seed decides the
+ * number of servers, their order, the delays and the users' requests.
+ */
+#include <stdlib.h>
+
+#include "common/buf.h"
+#include "server/core/zab_sole.h"
+#include "tests/lib/ensembles.h"
+#include "tests/sim/node_parts.h"
+#include "tests/sim/operator.h"
+#include "tests/sim/world.h"
+
+enum { STEP_US = 50000, PAUSE_US_MAX = 500000 };
+
+/* The versions of zoo.cfg, in the order in which the operator writes them. */
+enum file { FILE_FIRST, FILE_ALL_VOTE, FILE_FOUNDER_OBSERVES };
+
+/* ---- the files ------------------------------------------------------------------------------- */
+
+static void give_file(struct world *w, struct node *n, enum file file)
+{
+    struct buf text = BUF_EMPTY;
+    int32_t count = file == FILE_FIRST ? 1 : w->plan.server_count;
+    for (int32_t sid = 1; sid <= count; sid++) {
+        bool observes = sid == 1 && file == FILE_FOUNDER_OBSERVES;
+        buf_printf(&text, "server.%d=h%d:1:2%s\n", sid, sid, observes ? ":observer" : "");
+    }
+    char *lines = buf_take_str(&text);
+    world_note(w, n->index, "new file", file, 0);
+    quorum_config_unref(n->file);
+    n->file = config_of(lines);
+    free(lines);
+}
+
+static void restart_with(struct world *w, struct node *n, enum file file)
+{
+    node_kill(w, n);
+    give_file(w, n, file);
+    world_wait(w, world_below(w, PAUSE_US_MAX));
+    node_start(w, n);
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+/* Returns true if every running server serves, and has these members unless they are NULL. */
+static bool do_all_serve(const struct world *w, const struct quorum_config *members)
+{
+    for (int32_t i = 0; i < w->plan.server_count; i++) {
+        const struct node *n = &w->nodes[i];
+        bool has_members =
+            !members || quorum_config_votes(n->ensemble.active) == quorum_config_votes(members);
+        if (n->is_up && !(n->peer->is_serving && has_members)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Waits until a new txn has been committed and do_all_serve is true. */
+static void wait_for_progress(struct world *w, const struct quorum_config *members)
+{
+    int64_t since_us = w->now_us;
+    while (!do_all_serve(w, members) || !liveness_has_committed(w, since_us)) {
+        if (w->now_us - since_us > w->plan.heal_us) {
+            sim_fail(w, "liveness: the running servers do not all serve%s",
+                     members ? " with the members of the new zoo.cfg" : "");
+        }
+        world_wait(w, STEP_US);
+    }
+}
+
+/* ---- the story ------------------------------------------------------------------------------- */
+
+/* Restarts every server except the founder with the file, one at a time. */
+static void roll_out(struct world *w, enum file file)
+{
+    int32_t count = w->plan.server_count - 1;
+    int64_t first = world_below(w, count);
+    for (int32_t i = 0; i < count; i++) {
+        restart_with(w, &w->nodes[1 + (first + i) % count], file);
+        wait_for_progress(w, NULL);
+    }
+}
+
+/* Does the work of absence_watch.c, which is not part of the simulator. If the founder then leads,
+ * the checks of truth.c find that it lacks committed txns. */
+static void leave_founder_alone(struct world *w, struct node *founder)
+{
+    int64_t init_limit_us = 2 * world_sync_limit_us(w);
+    world_wait(w, init_limit_us);
+    if (zab_sole_is_waiting(&founder->peer->zab)) {
+        node_zab_turn(w, founder, (struct zab_event){ .type = ZAB_ON_OTHERS_ABSENT });
+    }
+    world_wait(w, init_limit_us);
+}
+
+void operator_play_demoted(struct world *w)
+{
+    struct node *founder = &w->nodes[0];
+    restart_with(w, founder, FILE_FIRST);
+    quorum_config_unref(w->truth.members);
+    w->truth.members = quorum_config_ref(founder->file);
+    wait_for_progress(w, founder->file);
+
+    /* A new server's first file triggers no change, so these servers follow without a vote (F4). */
+    roll_out(w, FILE_ALL_VOTE);
+    wait_for_progress(w, founder->file);
+    roll_out(w, FILE_FOUNDER_OBSERVES);
+    wait_for_progress(w, w->nodes[1].file);
+    restart_with(w, founder, FILE_FOUNDER_OBSERVES);
+    wait_for_progress(w, founder->file);
+
+    node_kill(w, founder);
+    wait_for_progress(w, NULL);
+    for (int32_t i = 0; i < w->plan.server_count; i++) {
+        node_crash(w, &w->nodes[i]);
+    }
+    restart_with(w, founder, FILE_FIRST);
+    leave_founder_alone(w, founder);
+
+    faults_heal(w);
+    wait_for_progress(w, w->nodes[1].file);
+}
