@@ -26,6 +26,15 @@ size_t txn_size_of_entry(const char *scheme, size_t id_len)
     return ENTRY_BYTES + strlen(scheme) + id_len;
 }
 
+size_t txn_size_of_sent_acl(const struct ACL_vector *acl)
+{
+    size_t bytes = 0;
+    for (int i = 0; i < acl->count; i++) {
+        bytes += txn_size_of_entry(acl->data[i].id.scheme, strlen(acl->data[i].id.id));
+    }
+    return bytes;
+}
+
 static bool is_auth(const struct ACL *entry)
 {
     return strcmp(entry->id.scheme, "auth") == 0;

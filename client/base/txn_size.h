@@ -39,6 +39,8 @@ struct txn_size txn_size_of_set_acl(const char *path, size_t chroot_bytes,
 
 /* Returns the size of one ACL entry. */
 size_t txn_size_of_entry(const char *scheme, size_t id_len);
+/* Returns the size of all entries of an ACL in a request, before the server has replaced any. */
+size_t txn_size_of_sent_acl(const struct ACL_vector *acl);
 
 /* Returns the lowest jute.maxbuffer with which a server can read the transaction. identity_bytes is
  * the size of the entries that replace one entry of the scheme "auth". */

@@ -14,6 +14,7 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "client/base/txn_size.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/value.h"
 #include "fusefs/core/core.h"
@@ -561,11 +562,7 @@ static void send_create(struct deferred_create *create)
 
 size_t deferred_create_acl_bytes(const struct ACL_vector *acl)
 {
-    size_t bytes = 8;
-    for (int i = 0; i < acl->count; i++) {
-        bytes += 12 + strlen(acl->data[i].id.scheme) + strlen(acl->data[i].id.id);
-    }
-    return bytes;
+    return 8 + txn_size_of_sent_acl(acl);
 }
 
 int deferred_create_copy_acl(struct core *core, const struct memfile *file, struct ACL_vector *out)

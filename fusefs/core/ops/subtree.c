@@ -10,6 +10,7 @@
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
+#include "client/base/txn_size.h"
 #include "fusefs/core/base/lock_name.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/core.h"
@@ -20,7 +21,7 @@
 #include "fusefs/core/tree/listing.h"
 
 /* Of a create and a delete in a multi: two headers, lengths, flags, versions. */
-enum { MOVE_OVERHEAD_BYTES = 64, ACL_OVERHEAD_BYTES = 16 };
+enum { MOVE_OVERHEAD_BYTES = 64, ACL_ENTRY_SPARE_BYTES = 4 };
 
 /* ---- reading ---------------------------------------------------------------------------------- */
 
@@ -123,11 +124,7 @@ static void on_data(void *arg, const struct zkc_result *result)
 
 static size_t acl_bytes(const struct ACL_vector *acl)
 {
-    size_t bytes = 0;
-    for (int i = 0; i < acl->count; i++) {
-        bytes += ACL_OVERHEAD_BYTES + strlen(acl->data[i].id.scheme) + strlen(acl->data[i].id.id);
-    }
-    return bytes;
+    return txn_size_of_sent_acl(acl) + (size_t)acl->count * ACL_ENTRY_SPARE_BYTES;
 }
 
 bool subtree_copy_loses_owner(const struct request *mover, const struct ACL_vector *acl)
