@@ -4,8 +4,8 @@
 
 /*
  * Parses the list of checks and changes that a program writes to the control file .zk/update of a
- * directory. docs/mount/control-files.md defines the format, which is a released interface. The parser
- * checks only the syntax, and knows nothing about the znodes. This module does no I/O.
+ * directory. docs/mount/control-files.md defines the format, which is a released interface. The
+ * parser checks only the syntax, and knows nothing about the znodes. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
