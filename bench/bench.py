@@ -7,7 +7,7 @@ that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
                                                     fleet sizing eviction follow rollout publish directories locks secured
-                                                    shells tree ensembles outages;
+                                                    parallel shells tree ensembles outages;
                                                     all without one
 
 Writes FOLDER/bench.json, RESULTS.md and the plots; what an earlier run has measured of other parts is kept.
@@ -41,7 +41,7 @@ from outages import bench_outages
 from programs import apache_version, exit_status, scratch_bench
 from publish import bench_publish
 from report import write_report
-from rollout import bench_rollout
+from rollout import bench_parallel, bench_rollout
 from secured import bench_secured
 from shells import bench_shells
 from sizing import bench_sizing
@@ -106,6 +106,7 @@ PARTS = {
     "eviction": bench_eviction,
     "follow": bench_follow,
     "rollout": bench_rollout,
+    "parallel": bench_parallel,
     "publish": bench_publish,
     "directories": bench_directories,
     "locks": bench_locks,

@@ -13,7 +13,7 @@ from locks import describe_locks
 from markdown_table import table
 from outages import describe_outages
 from publish import describe_publish
-from rollout import describe_rollout
+from rollout import describe_parallel, describe_rollout
 from rounds import paired_ratio, spread
 from secured import describe_secured
 from shells import describe_shells
@@ -286,6 +286,7 @@ SECTIONS = [
     ("eviction", "Memory after an eviction", eviction_text),
     ("follow", "From a save to the reload", describe_follow),
     ("rollout", "What a rollout costs", describe_rollout),
+    ("parallel", "What a parallel rollout costs", describe_parallel),
     ("publish", "What publishing costs", describe_publish),
     ("directories", "Publishing a directory", describe_directories),
     ("locks", "Locks", describe_locks),

@@ -2,6 +2,7 @@
 /* Implements the extended attributes that describe this mount or its locks, and not a znode.
  * listxattr omits them, so that programs do not copy them along with a file. */
 #include <errno.h>
+#include <limits.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -196,6 +197,38 @@ static void set_quiet(struct request *r, const struct op *op)
     }
 }
 
+/* Handles a setxattr of user.zk.quietChild on DIR/.zk/service, whose value names the subdirectory
+ * of DIR that gets user.zk.quiet. The lookup of DIR has made the mount read DIR's entries, but not
+ * yet the entries of that subdirectory. On DIR itself, the call would raise an ATTRIB event. */
+static void set_quiet_child(struct request *r, const struct op *op)
+{
+    bool is_text = op->size > 0 && op->size <= NAME_MAX && !memchr(op->bytes, '\0', op->size);
+    struct inode *control = ops_find(r, op->ino, is_text ? 0 : EINVAL);
+    if (!control) {
+        return;
+    }
+    if (control->kind != INODE_CONTROL_SERVICE) {
+        reply_err(r, EOPNOTSUPP);
+        return;
+    }
+    char name[NAME_MAX + 1] = "";
+    memcpy(name, op->bytes, op->size);
+    struct inode *child = inode_find_child(&r->core->cache.table, inode_owner(control), name);
+    if (!child || child->kind != INODE_DIR) {
+        reply_err(r, ENOENT);
+    } else if (r->core->options->posix && r->uid != 0) {
+        reply_err(r, EPERM); /* the kernel has checked only DIR's mode */
+    } else {
+        quiet_mark(r->core, child);
+        reply_err(r, 0);
+    }
+}
+
+static void get_nothing(struct request *r, const struct op *op)
+{
+    reply_flag(r, ENODATA, op->size);
+}
+
 static void get_max_data(struct request *r, const struct op *op)
 {
     struct buf text = BUF_EMPTY;
@@ -218,6 +251,7 @@ const struct xattr_local *xattr_local_find(const char *name)
         { .name = "user.zk.lease", .get = get_lease },
         { .name = "user.zk.maxData", .get = get_max_data },
         { .name = "user.zk.quiet", .get = get_quiet, .set = set_quiet },
+        { .name = "user.zk.quietChild", .get = get_nothing, .set = set_quiet_child },
         { .name = "user.zk.room", .get = xattr_room_get },
         { .name = "user.zk.storesModes", .get = get_stores_modes },
         { .name = "user.zk.sync", .get = get_sync },

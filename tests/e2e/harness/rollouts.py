@@ -24,26 +24,31 @@ class Fleet:
         self.folder.chmod(0o777)
         self.program = shutil.copy(ZKFSCTL, self.folder)
 
-    def grow(self, followers, command=("true",)):
+    def _mount(self, followers):
+        """All hosts share one mount table, so each new mount would wake every follower that is already running."""
+        while len(self.mounts) * self.per_mount < followers:
+            name, uid = f"{self.name}-{len(self.mounts) * self.per_mount}", FIRST_UID + len(self.mounts)
+            options = ["recheck_time=0", "allow_other", f"uid={uid}", *[f"cache_dir={self.bench.path(name + '.cache')}"] * self.has_cache]
+            self.mounts.append(Mount(self.bench, self.hosts, name, [*options, "session_timeout=40"]).start())
+
+    def grow(self, followers, command=("true",), options=()):
         """Adds followers up to that number, and waits until all run the present version. Each mount has a user of its own, since
         a user gets only 128 inotify instances by default."""
+        self._mount(followers)
         while self.followers < followers:
-            name, uid = f"{self.name}-{self.followers}", FIRST_UID + self.followers // self.per_mount
-            if self.followers % self.per_mount == 0:
-                options = ["recheck_time=0", "allow_other", f"uid={uid}", *[f"cache_dir={self.bench.path(name + '.cache')}"] * self.has_cache]
-                self.mounts.append(Mount(self.bench, self.hosts, name, options).start())
-            source, group = self.mounts[-1] / "conf", self.mounts[-1] / "rollout"
-            words = ["follow", source, "--to", self.folder / name, "--group", group, "--name", name, "--", *command]
+            name, number = f"{self.name}-{self.followers}", self.followers // self.per_mount
+            source, group, uid = self.mounts[number] / "conf", self.mounts[number] / "rollout", FIRST_UID + number
+            words = ["follow", source, "--to", self.folder / name, "--group", group, "--name", name, *options, "--", *command]
             self.ctl.started.append(self.bench.spawn(["setpriv", f"--reuid={uid}", self.program, *words], "zkfsctl", ours=True))
             self.followers += 1
         self._await_version()
 
-    def _await_version(self):
+    def _await_version(self, status=0):
         source, group = self.operator / "conf", self.operator / "rollout"
         waiter = self.ctl.start("wait", source, "--group", group, "--hosts", self.followers, "--timeout", "1h")
-        assert waiter.popen.wait() == 0, waiter.log()
+        assert waiter.popen.wait() == status, waiter.log()
 
-    def _requests(self):
+    def requests(self):
         """Waits until the mounts make no more requests. A listing can be a second late, and so can a pass of the disk cache."""
         counts = []
 
@@ -56,11 +61,20 @@ class Fleet:
 
     def roll_out(self):
         """Returns the requests per follower."""
-        before = self._requests()
+        before = self.requests()
         self.version += 1
         self.operator.write("conf", b"%d" % self.version)
         self._await_version()
-        return (self._requests() - before) / self.followers
+        return (self.requests() - before) / self.followers
+
+    def take_back(self, value):
+        """Rolls out a value that the followers reject, and then the previous value. Returns the requests per follower."""
+        before = self.requests()
+        self.operator.write("conf", value)
+        self._await_version(status=1)
+        self.operator.write("conf", b"%d" % self.version)
+        self._await_version()
+        return (self.requests() - before) / self.followers
 
     def publish(self, history):
         """Returns the requests of the operator's mount."""

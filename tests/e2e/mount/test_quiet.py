@@ -46,6 +46,20 @@ def test_attribute(mount, tree):
     assert error(os.removexattr, "q") == errno.EOPNOTSUPP
 
 
+def test_parent_marks_a_subdirectory(mount, tree):
+    def error(name, value):
+        with pytest.raises(OSError) as raised:
+            os.setxattr(mount / name, QUIET + "Child", value)
+        return raised.value.errno
+
+    mount.sync()
+    os.setxattr(mount / ".zk/service", QUIET + "Child", b"q")
+    assert os.getxattr(mount / "q", QUIET) == b"1"
+    assert {error("q/.zk/service", value) for value in (b"", b"a\0b", b"a" * 256)} == {errno.EINVAL}
+    assert {error("q/.zk/service", value) for value in (b"opened", b"missing", b"..", b".zk")} == {errno.ENOENT}
+    assert error("", b"q") == errno.EOPNOTSUPP
+
+
 @pytest.mark.parametrize("case", ["plain", "tree_watch", "takeover", "forgotten"])
 def test_only_a_file_that_was_opened_is_read_and_announced(new_mount, zk, tree, case):
     mount = new_mount(options=["recheck_time=0", f"tree_watch={2 * (case == 'tree_watch')}"])
