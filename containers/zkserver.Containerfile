@@ -5,14 +5,19 @@ FROM debian:${DEBIAN}-slim
 # The user has the number of the official image's, so that its volumes can be taken over. Its directories admit any --user.
 COPY build/deb/zkserver_*.deb build/deb/zkcli_*.deb /tmp/
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends libsasl2-modules /tmp/*.deb && \
+    apt-get install -y --no-install-recommends libsasl2-modules netcat-openbsd /tmp/*.deb && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     groupadd --gid 1000 zookeeper && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \
     install -d -m 1777 -o zookeeper -g zookeeper /conf /data /datalog && \
-    ln -s zkserver /usr/bin/zkServer.sh && \
+    mkdir -p /usr/libexec/zkserver && \
+    ln -s /usr/bin/zkserver /usr/libexec/zkserver/zkServer.sh && \
+    ln -s /usr/libexec/zkserver/wrapper/zkserver /usr/bin/zkServer.sh && \
     ln -s zkcli /usr/bin/zkCli.sh
 COPY containers/zkserver-entrypoint /usr/bin/
+COPY containers/wrapper/zkserver /usr/libexec/zkserver/wrapper/
+# Scripts for the official image call this name. It is a copy, because a file that is mounted over a link would replace the target.
+COPY containers/zkserver-entrypoint /docker-entrypoint.sh
 
 ENV ZOO_DATA_LOG_DIR=/datalog ZOOCFGDIR=/conf
 USER 1000:1000

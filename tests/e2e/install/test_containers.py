@@ -327,3 +327,58 @@ def test_a_pod_does_not_take_the_id_of_another(bench, container, host, first, my
 def test_image_has_the_plugin_for_a_password_login(image):
     """The packages only recommend it."""
     assert re.search(r"apt-get install .* libsasl2-modules ", (REPO / f"containers/{image}.Containerfile").read_text())
+
+
+@pytest.fixture
+def shell(bench, container):
+    """shell(script, NAME=value ...) runs a script as the container's command, with ZOOCFGDIR set as in the image."""
+    return lambda script, **variables: container("sh", "-ec", script, ZOOCFGDIR=bench.path("conf"), **variables)
+
+
+@pytest.mark.parametrize("command", [["sh", "-c", 'zkserver "$@"', "sh"], ["env", "zkserver"], [BIN / "zkserver"]], ids=["sh", "env", "path"])
+def test_an_indirect_command_finds_its_configuration(bench, container, command):
+    done = container(*command, "check-config", bench.path("conf/zoo.cfg"), ZOO_TICK_TIME="500")
+    assert done.returncode == 0, done.stderr
+    assert settings(bench.path("conf/zoo.cfg").read_text())["tickTime"] == "500"
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "ZOO_MY_ID=2 zkserver check-config",
+        f"ZOO_MY_ID=2 {ENTRYPOINT} zkserver check-config",
+        "[ -e $ZOO_DATA_DIR/myid ] || echo 2 >$ZOO_DATA_DIR/myid; zkserver check-config",
+    ],
+    ids=["variable", "second entrypoint", "file"],
+)
+def test_a_script_chooses_the_id(bench, shell, script):
+    assert shell(script).returncode == 0
+    assert bench.path("data/myid").read_text() == "2\n"
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "zkserver version",
+        "! zkserver status",
+        "! zkserver start-foreground /missing/zoo.cfg",
+        "! zkserver --config /missing start-foreground",
+        "zkserver start --help",
+        'test "$ZOO_CLIENT_PASSWORD" = secret',
+    ],
+)
+def test_a_script_that_needs_no_configuration_gets_none(bench, shell, script):
+    assert shell(script, ZOO_CLIENT_PASSWORD="secret").returncode == 0
+    assert os.listdir(bench.path("data")) == os.listdir(bench.path("conf")) == []
+
+
+def test_a_script_cannot_start_a_server_without_the_requested_logins(shell):
+    done = shell("zkserver start-foreground", ZOO_ENABLE_AUTH="yes")
+    assert done.returncode == 1 and "ZOO_SERVER_USERS" in done.stderr
+
+
+def test_an_incomplete_mounted_file_is_kept(bench, shell):
+    bench.path("conf/zoo.cfg").write_text("tickTime=500\n")
+    done = shell("zkserver start-foreground", ZOO_ENABLE_QUORUM_AUTH="yes")
+    assert "the variables set" in done.stderr and "dataDir is not set" in done.stderr
+    assert bench.path("conf/zoo.cfg").read_text() == "tickTime=500\n"
