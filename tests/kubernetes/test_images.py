@@ -7,7 +7,8 @@ from node import HERE, RELEASE, read_guide
 
 pytestmark = pytest.mark.xdist_group("short")
 
-SERVER, SERVER_WITH_LOGINS = read_guide()["A server"]
+(SERVER,) = read_guide()["A server"]
+SERVER_WITH_LOGINS, _ = read_guide()["A server with logins"]
 (MOUNT,) = read_guide()["A mount"]
 
 
@@ -22,21 +23,18 @@ def engine(node):
 @pytest.fixture(autouse=True)
 def no_containers(node, engine):
     yield
-    node.sh("docker rm -af; docker volume rm -a")
+    node.sh("docker rm -af; docker volume rm -a; docker network prune -f")
 
 
 def test_server_and_mount(node):
     assert "[zookeeper]" in node.sh(SERVER)
-    # The node has its own /dev and /etc.
-    node.sh("chmod 666 /dev/fuse; echo $(docker inspect -f '{{.NetworkSettings.IPAddress}}' zk) zk1 zk2 zk3 >>/etc/hosts")
-    node.sh(f"({MOUNT}) >/var/log/mount.log 2>&1 &")
-    node.wait_to_see("mounted on /mnt/zk", "cat /var/log/mount.log")
-    node.sh("docker exec --latest sh -c 'printf 8000 >/mnt/zk/port'")
-    assert node.sh("docker exec zk zkcli get /port") == "8000"
+    node.sh("chmod 666 /dev/fuse")  # The node has its own /dev.
+    assert node.sh(MOUNT).split()[-1] == "8000"
 
 
 def test_server_with_logins(node):
-    node.sh("cat >users", read_guide("text")["A server"][0])
+    node.sh(SERVER)
+    node.sh("cat >users", read_guide("text")["A server with logins"][0])
     assert "[zookeeper]" in node.sh(SERVER_WITH_LOGINS)
 
 

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The server's image in set-ups that were written for the official image, or for the image of zkfs 0.6.0."""
+import re
+import subprocess
+
+import pytest
+from host import REPO, SERVER_IMAGE, read_blocks
+
+START = "exec zkServer.sh start-foreground"
+OWN_FILE = "dataDir=/data\nclientPort=2181\ntickTime=1234\n4lw.commands.whitelist=*\n"
+MEMBER = "server.2=localhost:2888:3888;2181"
+VARIABLES = "-e ZOO_TICK_TIME=1234 -e ZOO_4LW_COMMANDS_WHITELIST='*'"
+AS_MEMBER = f"-e ZOO_SERVERS='{MEMBER}' -e ZOO_STANDALONE_ENABLED=false"
+
+# Each set-up has the options of `docker run` and a command. Its server must report a tickTime of 1234.
+OFFICIAL = {
+    "shell": (VARIABLES, f"sh -c '{START}'"),
+    "login shell": (VARIABLES, f"bash -lc '{START}'"),
+    "zkserver in a shell": (VARIABLES, "sh -c 'exec zkserver --config /conf start-foreground'"),
+    "path": (VARIABLES, "/usr/bin/zkserver start-foreground"),
+    "relative path": (VARIABLES, "bin/zkServer.sh start-foreground"),
+    "background": (f"{VARIABLES} --read-only", "sh -c 'zkServer.sh start && zkServer.sh print-cmd && sleep 600'"),
+    "other directory": (f"{VARIABLES} -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
+    "computed id": (f"{VARIABLES} {AS_MEMBER}", read_blocks("Your own command", "text", "reference/images.md")[0].split(":", 1)[1]),
+    "official entrypoint": (f"{VARIABLES} --entrypoint sh", "-c 'exec /docker-entrypoint.sh zkServer.sh start-foreground'"),
+    "appended line": ("-e ZOO_4LW_COMMANDS_WHITELIST='*'", f"sh -c 'echo tickTime=1234 >>/conf/zoo.cfg; {START}'"),
+    "own file without myid": ("-v /srv/member.cfg:/conf/zoo.cfg:ro -e ZOO_MY_ID=2", f"sh -c '{START}'"),
+}
+RELEASED = {
+    "own file": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_TICK_TIME=9", ""),
+    "own file and unused variables": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_ENABLE_AUTH=yes -e ZOO_SSL=1", f"sh -c '{START}'"),
+    "own file and ZOO_CONF_DIR": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
+    "own ZOOCFGDIR": ("-v /srv/own.cfg:/own/zoo.cfg -e ZOOCFGDIR=/own", "/usr/bin/zkserver start-foreground"),
+    "own ZOOCFG": ("-v /srv/own.cfg:/conf/own.cfg -e ZOOCFG=own.cfg --read-only", f"sh -c '{START}'"),
+    "the package's path": ("-v /srv/own.cfg:/etc/zkserver/zoo.cfg", "env -u ZOOCFGDIR zkserver start-foreground"),
+    "copied if missing": ("-v /srv/own.cfg:/own.cfg", f"sh -c 'cp -n /own.cfg /conf/zoo.cfg; {START}'"),
+    "own zkServer.sh": ("-v /srv/own.cfg:/own.cfg -v /srv/script:/opt/zkServer.sh", "/opt/zkServer.sh start-foreground"),
+    "own zkserver": ("-v /srv/own.cfg:/own.cfg -v /srv/script:/usr/local/bin/zkserver", "env zkserver start-foreground"),
+    "second entrypoint": (f"{VARIABLES} {AS_MEMBER}", "sh -c 'ZOO_MY_ID=2 exec zkserver-entrypoint zkServer.sh start-foreground'"),
+    "edited file": (
+        "-e ZOO_4LW_COMMANDS_WHITELIST='*'",
+        f"sh -c 'zkserver-entrypoint zkserver version; sed -i s/=2000/=1234/ /conf/zoo.cfg; {START}'",
+    ),
+}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def own_files(engine):
+    engine.sh("cat >/srv/own.cfg; chown 1000 /srv/own.cfg", stdin=OWN_FILE)
+    engine.sh("cat >/srv/member.cfg", stdin=f"{OWN_FILE}{MEMBER}\nstandaloneEnabled=false\ninitLimit=5\nsyncLimit=2\n")
+    engine.sh("cat >/srv/script; chmod 755 /srv/script", stdin='#!/bin/sh\ncp -n /own.cfg /conf/zoo.cfg\nexec /usr/bin/zkserver "$@"\n')
+
+
+@pytest.fixture(scope="module")
+def old_image(engine):
+    """This control has the Containerfile and the entrypoint of 0.6.0, and today's programs."""
+    subprocess.run(["git", "archive", "--prefix=old/", "-o", engine.root / "root/old.tar", "7151c79f", "containers"], cwd=REPO, check=True)
+    build = "docker build -f old/containers/zkserver.Containerfile -t zkserver:old old"
+    engine.sh(f"tar -xf old.tar; cp -r source/build old; {build}", directory=".", timeout_s=900)
+    return "zkserver:old"
+
+
+def assert_configured(host):
+    query = "echo conf | nc -w 5 127.0.0.1 2181"
+    host.wait_until(f"{query} | grep tickTime || ! docker top zk")
+    assert "tickTime=1234" in host.sh(query).split()
+
+
+@pytest.mark.parametrize("options, command", OFFICIAL.values(), ids=OFFICIAL)
+def test_set_up_for_the_official_image(host, options, command):
+    host.sh(f"docker run -d --name zk -p 2181:2181 {options} {SERVER_IMAGE} {command}")
+    assert_configured(host)
+    host.sh("docker exec zk zkcli create /port 8000; docker restart -t 1 zk")
+    assert_configured(host)
+    assert host.sh("docker exec zk zkserver-entrypoint status; docker exec zk zkcli get /port").endswith("\n8000")
+
+
+@pytest.mark.parametrize("options, command", RELEASED.values(), ids=RELEASED)
+def test_released_set_up_keeps_its_files_and_process_name(host, old_image, options, command):
+    states = []
+    for image in (old_image, SERVER_IMAGE):
+        host.sh(f"docker rm -f zk; docker run -d --name zk -p 2181:2181 {options} {image} {command}")
+        assert_configured(host)
+        states.append(host.sh("docker exec zk grep -rs . /proc/1/comm /conf /tmp /dev/shm /data/myid | sort"))
+    assert states[0] == states[1] != ""
+    assert host.sh("cat /srv/own.cfg") == OWN_FILE.strip()
+
+
+@pytest.mark.parametrize("check", ["echo ruok | nc -w 2 localhost 2181 | grep imok", "nc -z localhost 2181", "zkServer.sh status"])
+def test_health_check(host, check):
+    host.sh(f"docker run -d --name zk -e ZOO_4LW_COMMANDS_WHITELIST=ruok,srvr --health-interval 1s --health-cmd '{check}' {SERVER_IMAGE}")
+    host.wait_until("docker inspect -f '{{.State.Health.Status}}' zk | grep -x healthy")
+
+
+@pytest.mark.parametrize("volume", ["/data", "/datalog"])
+def test_remedy_for_a_directory_that_docker_has_created(host, volume):
+    done = host.run(f"docker run --name zk -p 2181:2181 -v /srv/new{volume}:{volume} {VARIABLES} {SERVER_IMAGE}")
+    remedy = re.search(f"`(chown .*) DIRECTORY` for the directory that is mounted at {volume},", done.stderr)
+    assert done.returncode == 1 and remedy, done.stderr
+    host.sh(f"{remedy[1]} /srv/new{volume}; docker start zk")
+    assert_configured(host)
