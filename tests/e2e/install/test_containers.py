@@ -335,7 +335,7 @@ def shell(bench, container):
     return lambda script, **variables: container("sh", "-ec", script, ZOOCFGDIR=bench.path("conf"), **variables)
 
 
-@pytest.mark.parametrize("command", [["sh", "-c", 'zkserver "$@"', "sh"], ["env", "zkserver"], [BIN / "zkserver"]], ids=["sh", "env", "path"])
+@pytest.mark.parametrize("command", [["sh", "-c", 'exec zkserver "$@"', "sh"], ["env", "zkserver"], [BIN / "zkserver"]], ids=["sh", "env", "path"])
 def test_an_indirect_command_finds_its_configuration(bench, container, command):
     done = container(*command, "check-config", bench.path("conf/zoo.cfg"), ZOO_TICK_TIME="500")
     assert done.returncode == 0, done.stderr
@@ -345,9 +345,9 @@ def test_an_indirect_command_finds_its_configuration(bench, container, command):
 @pytest.mark.parametrize(
     "script",
     [
-        "ZOO_MY_ID=2 zkserver check-config",
+        "export ZOO_MY_ID=2; exec zkserver check-config",
         f"ZOO_MY_ID=2 {ENTRYPOINT} zkserver check-config",
-        "[ -e $ZOO_DATA_DIR/myid ] || echo 2 >$ZOO_DATA_DIR/myid; zkserver check-config",
+        "[ -e $ZOO_DATA_DIR/myid ] || echo 2 >$ZOO_DATA_DIR/myid; exec zkserver check-config",
     ],
     ids=["variable", "second entrypoint", "file"],
 )
@@ -361,6 +361,7 @@ def test_a_script_chooses_the_id(bench, shell, script):
     [
         "zkserver version",
         "! zkserver status",
+        "zkserver check-config || echo the script would now write its own file",
         "! zkserver start-foreground /missing/zoo.cfg",
         "! zkserver --config /missing start-foreground",
         "zkserver start --help",
