@@ -23,6 +23,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/log_file.h"
+#include "common/missing_syscall.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
@@ -430,7 +431,9 @@ static int start_server(struct embedded *e, const char *program,
     } else if (err == -ETIMEDOUT) {
         *error = xasprintf("the embedded server does not answer on %s; see %s", e->address, e->log);
     } else if (err != 0) {
-        *error = xasprintf("cannot start the embedded server in %s: %s", e->dir, strerror(-err));
+        char *cause = missing_syscall_explain(SYSCALL_PIDFD_OPEN, -err);
+        *error = xasprintf("cannot start the embedded server in %s: %s", e->dir, cause);
+        free(cause);
     }
     return err;
 }

@@ -16,6 +16,7 @@
 
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/missing_syscall.h"
 #include "common/version.h"
 #include "common/xalloc.h"
 #include "mountd/daemonise.h"
@@ -50,7 +51,10 @@ static int serve(struct mountd_options *o, const char *mountpoint)
         log_set_level(o->log_level == LOG_INFO ? LOG_WARN : o->log_level);
     }
     if (err != 0) {
-        return complain(EXIT_SYSTEM, xasprintf("cannot start the daemon: %s", strerror(-err)));
+        char *cause = missing_syscall_explain(SYSCALL_CLOSE_RANGE, -err);
+        char *error = xasprintf("cannot start the daemon: %s", cause);
+        free(cause);
+        return complain(EXIT_SYSTEM, error);
     }
     int exit_code = mount_run(o, mountpoint, &d);
     daemonise_fini(&d);

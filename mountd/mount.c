@@ -17,6 +17,7 @@
 #include "common/clock.h"
 #include "common/hosts.h"
 #include "common/log.h"
+#include "common/missing_syscall.h"
 #include "common/shell_quote.h"
 #include "common/syscalls.h"
 #include "common/version.h"
@@ -501,7 +502,9 @@ static void make_read_only(const struct mount *m)
     }
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY };
     if (sys_mount_setattr(AT_FDCWD, m->mountpoint, 0, &attr) != 0) {
-        log_warn(MODULE, "cannot set the read-only flag on %s: %s", m->mountpoint, strerror(errno));
+        char *cause = missing_syscall_explain(SYSCALL_MOUNT_SETATTR, errno);
+        log_warn(MODULE, "cannot set the read-only flag on %s: %s", m->mountpoint, cause);
+        free(cause);
     }
 }
 

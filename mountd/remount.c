@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/buf.h"
+#include "common/missing_syscall.h"
 #include "common/shell_quote.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
@@ -355,7 +356,9 @@ int remount(const struct mountd_options *o, char *const argv[], char **error)
                            o->mountpoint, quoted);
         free(quoted);
     } else if (err != 0 && *error == NULL) {
-        *error = xasprintf("%s: cannot be remounted: %s", o->mountpoint, strerror(-err));
+        char *cause = missing_syscall_explain(SYSCALL_MOUNT_SETATTR, -err);
+        *error = xasprintf("%s: cannot be remounted: %s", o->mountpoint, cause);
+        free(cause);
     }
     free(mountpoint);
     return err;

@@ -16,6 +16,7 @@
 
 #include "common/clock.h"
 #include "common/log_file.h"
+#include "common/missing_syscall.h"
 #include "common/owner.h"
 #include "common/syscalls.h"
 #include "common/shell_quote.h"
@@ -243,6 +244,16 @@ static int end_process(pid_t pid)
     return err == -ESRCH ? 0 : err;
 }
 
+static int fail_without_pidfd(pid_t pid)
+{
+    char *cause = missing_syscall_explain(SYSCALL_PIDFD_OPEN, ENOSYS);
+    printf("FAILED TO STOP\n");
+    fflush(stdout);
+    fprintf(stderr, "Stop the server with `kill %d`, because %s\n", (int)pid, cause);
+    free(cause);
+    return 1;
+}
+
 /* There is no pid file of this server: says who serves in spite of that, as far as can be seen. */
 static void tell_of_others(const struct control *c)
 {
@@ -303,7 +314,9 @@ int control_stop(const struct control *c)
         tell_of_others(c);
     } else {
         int err = pid > 0 ? end_process(pid) : pid;
-        if (err < 0) {
+        if (pid > 0 && err == -ENOSYS) {
+            status = fail_without_pidfd(pid);
+        } else if (err < 0) {
             status = fail_with("FAILED TO STOP", files.pid_path, -err);
         } else {
             unlink(files.pid_path);
