@@ -40,9 +40,12 @@ class Fleet:
         self.bench, self.server, self.hosts = bench, server, hosts
 
     def install(self, units, *enabled):
+        staged = self.bench.path("staged")
+        self.bench.run(["rm", "-rf", staged])
+        self.bench.run([REPO / "scripts/stage", BIN, staged])
         for host in self.hosts:
             host.install("/usr/bin", *(BIN / name for name in ("zkfs", "zkfsctl", "zkfs-reload-nginx", "zkfs-reload-unit")))
-            host.install("/usr/libexec/zkfs", REPO / "debian/zkfs-unit")
+            host.install("/usr/libexec/zkfs", staged / "libexec/zkfs/zkfs-unit")
             host.install(UNITS, *REPO.glob("debian/zkfs*@.service"))
             host.write("/etc/zkfs/mnt-zk.conf", f"ZKFS_HOSTS={self.server.hosts}\n")
             for name, text in units.items():
