@@ -18,7 +18,7 @@ endif
 ifeq ($(IS_INNER),)
 MAKEFLAGS += --jobs=$(shell nproc)
 # It holds back a command's output until its end, and these goals begin with a long installation.
-ifeq ($(filter deps run test check-ci check-release,$(MAKECMDGOALS)),)
+ifeq ($(filter deps run release test check-ci check-release,$(MAKECMDGOALS)),)
 MAKEFLAGS += --output-sync=line
 endif
 endif
@@ -87,8 +87,8 @@ CTL_A       := $(call libs_of,$(call dirs_in,ctl) common)
 PROGRAMS    := $(B)/bin/zkserver $(B)/bin/zkcli $(B)/bin/zkfs $(B)/bin/zkfsctl $(B)/bin/zkfs-reload-nginx $(B)/bin/zkfs-reload-unit
 
 .PHONY: all
-all: $(PROGRAMS) ## build the programs into build/bin (default)
-ifeq ($(VARIANT),rel)
+all: libfuse-version $(PROGRAMS) ## build the programs into build/bin (default)
+ifeq ($(B),build/rel)
 all: $(PROGRAMS:$(B)/bin/%=build/bin/%)
 build/bin/%: build/rel/bin/%
 	@mkdir -p $(@D)
@@ -125,6 +125,15 @@ $(foreach directory,$(SOURCE_DIRS),$(eval $(call archive_rule,$(directory))))
 
 include mk/libzookeeper.mk
 
+# Only zkfs needs libfuse, so the other programs can be built without it. If pkg-config does not know the library, the
+# compiler's error and or_missing say what to install.
+.PHONY: libfuse-version
+libfuse-version:
+	@! version=$$($(PKG_CONFIG) --modversion fuse3 2>/dev/null) || $(PKG_CONFIG) --atleast-version=3.14 fuse3 || { \
+		echo "cannot build with libfuse $$version: zkfs needs libfuse 3.14 or later, which the RPM and the binary" \
+			"tarball include (see docs/install.md)." >&2; exit 1; }
+$(call objs_of,$(wildcard $(addsuffix /*.c,$(call dirs_in,fusefs mountd)))): | libfuse-version
+
 $(B)/obj/%.o: %.c Makefile | build/version.h
 	@mkdir -p $(@D)
 	$(call say,CC)
@@ -143,7 +152,7 @@ build/version.h: always
 	@scripts/version --header >$@.$$$$ && { cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@; }
 
 # ---- install ------------------------------------------------------------------------------------
-.PHONY: deps install uninstall deb dist dist-bin
+.PHONY: deps install uninstall deb dist dist-bin release
 deps: ## install the missing Debian packages for building, running and testing
 	@scripts/deps build run test servers
 
@@ -166,6 +175,9 @@ deb: ## install what is missing, build, make the Debian packages zkserver, zkfs 
 	@scripts/deps build packages
 	@IS_INNER=yes $(MAKE) --no-print-directory all
 	+$(Q)scripts/make-deb
+
+release: ## make the tarballs, RPMs, Debian packages, chart and checksums in build/release; needs micromamba
+	+$(Q)IS_INNER=yes scripts/make-release
 
 # ---- run ----------------------------------------------------------------------------------------
 .PHONY: run stop

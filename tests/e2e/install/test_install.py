@@ -61,6 +61,9 @@ def test_uninstall_leaves_what_was_there_before(bench):
     assert (root / "usr/local/sbin/mount.zkfs").resolve() == root / "usr/local/bin/zkfs"
     assert bench.run([root / "usr/local/bin/zkserver", "version"]).stdout.startswith("zkserver ")
     assert "ExecStart=/usr/local/bin/zkfs " in (root / "usr/local/lib/systemd/system/zkfs@.service").read_text()
+    bench.path("conf").write_text("ZKFS_OPTS=ro\n")
+    checked = bench.run([root / "usr/local/libexec/zkfs/zkfs-unit", "check", "mnt", "conf"], check=False)
+    assert checked.stderr.startswith("conf:1: expected"), "the installed script knows the mount options"
     assert installed["etc/zkfs"] == "drwxr-xr-x"
     assert os.readlink(root / "sbin/mount.zkfs") == "/usr/local/bin/zkfs"
     for program in ("zkserver", "zkfs", "zkcli"):
@@ -186,6 +189,17 @@ def test_a_build_says_which_package_is_missing(bench):
     bench.run(["rm", "-r", REPO / "build/none"])
     assert done.returncode != 0
     assert "missing packages; as root: apt install libzookeeper-mt-dev\n" in done.stderr
+
+
+@pytest.mark.parametrize("goal", ["all", "obj/mountd/main.o"])
+def test_a_build_refuses_an_old_libfuse(bench, goal):
+    bench.path("fuse3.pc").write_text("Name: fuse3\nDescription: as on RHEL 9\nVersion: 3.10.2\n")
+    target = goal if goal == "all" else bench.path(goal)
+    command = ["make", "-s", "-j1", "-C", REPO, "IS_INNER=yes", f"B={bench.folder}", "CC=false", target]
+    done = bench.run(command, env={"PKG_CONFIG_PATH": str(bench.folder)}, check=False)
+    said = [line for line in done.stderr.splitlines() if not line.startswith("make")]
+    assert done.returncode != 0 and len(said) == 1
+    assert said[0].startswith("cannot build with libfuse 3.10.2: zkfs needs libfuse 3.14 or later")
 
 
 COMPLETE = """
