@@ -239,7 +239,8 @@ def test_cost_does_not_depend_on_the_tree(bench, server, zk, mount_with, width, 
 
 
 def test_options_of_the_guide(bench, server, login, new_mount):
-    page = (REPO / "docs/mount/deploy.md").read_text()
+    page = (REPO / "docs/mount/deploy.md").read_text().replace("gid=GID", "gid=990")
+    bench.expect_log("ignoring mode 0600 path=/q/item-")  # enqueue keeps an item private unless every user can read its source
     lines = [re.search(pattern, page, re.M)[1] for pattern in (r"^\S+ +/mnt/zk +fuse\.zkfs +(\S+)", r"^ZKFS_OPTIONS=(.*)")]
     bench.sh(f"{ZKCLI} -server {server.hosts} -o {login} create /app '' auth::cdrwa")
     for number, line in enumerate(lines):

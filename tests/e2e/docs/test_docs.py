@@ -8,7 +8,7 @@ import pytest
 from harness import privileges
 from harness.bench import REPO, ZKCLI, ZKFS, ZKSERVER
 from harness.machines import Machines
-from harness.pages import ELSEWHERE, PAGES, is_played, read_blocks, set_up_ensemble
+from harness.pages import ELSEWHERE, PAGES, Step, is_played, read_blocks, set_up_ensemble
 from harness.terminal import CTRL_D, Terminal
 from harness.transcript import play_on
 
@@ -19,21 +19,27 @@ SHELL = "docs/server/from-apache.md"
 ENSEMBLE = {
     "docs/server/setup.md": "admin",
     "docs/reference/members.md": "admin",
-    "docs/install.md": "admin",
+    "docs/mount/deploy.md": "web1",
     "docs/mount/semantics.md": "web1",
     "docs/mount/recipes.md": "web1",
     "docs/mount/publish.md": "web1",
     "docs/reference/rollouts.md": "web1",
+    "docs/server/undo.md": "zk1",
     "docs/server/security.md": "admin",
     "docs/reference/server-security.md": "admin",
     "docs/mount/security.md": "admin",
+    "docs/upgrading.md": "web1",
     "docs/man/zkfs.8": "app",
     "docs/man/zkserver.8": "app",
     "docs/man/zkcli.1": "app",
 }
+# install.md mounts an ensemble that already has data, and the runbook backs up a server that has data.
+EXISTING_DATA = [
+    Step("zkcli create /app; zkcli create /app/port 8081", host, ["Created /app", "Created /app/port"]) for host in ("zk", "zk1")
+]
 ALONE = {
+    "docs/install.md": "zk",
     "docs/monitoring.md": "zk",
-    "docs/server/undo.md": "zk",
     "docs/server/runbook.md": "zk",
     "docs/reference/recovery.md": "zk",
     "docs/man/zkserver-tools.8": "zk",
@@ -66,7 +72,7 @@ def test_the_shell(bench, new_server):
 
 @pytest.mark.slow
 def test_from_nothing_to_an_ensemble_with_mounts(bench, new_network):
-    """By the pages that a new operator reads."""
+    """By the pages that a new operator reads. From deploy.md on, web1 and web2 have the recommended set-up."""
     servers = ["zk1", "zk2", "zk3", "edge1"]
     names = [*servers, "web1", "web2", "admin", "app"]
     play_on(bench, Machines(bench, new_network(names), names, servers), ENSEMBLE)
@@ -78,7 +84,7 @@ def test_operating_servers(bench, new_network):
     members = ["zk1", "zk2", "zk3"]
     names = ["zk", *members]
     machines = Machines(bench, new_network(names), names, names)
-    play_on(bench, machines, ALONE, before=set_up_ensemble(members))
+    play_on(bench, machines, ALONE, before=[*set_up_ensemble(members), *EXISTING_DATA])
 
 
 @pytest.mark.long("the runbook once more")
@@ -89,7 +95,7 @@ def test_operating_servers_without_strict_membership(bench, new_network):
     strict = list(set_up_ensemble(members))
     steps = [replace(step, command=step.command.replace("strictMembership=true\n", "")) for step in strict]
     assert steps != strict
-    play_on(bench, Machines(bench, new_network(names), names, names), ALONE, before=steps)
+    play_on(bench, Machines(bench, new_network(names), names, names), ALONE, before=[*steps, *EXISTING_DATA])
 
 
 def test_configurations_to_begin_with(bench):
@@ -107,7 +113,7 @@ def test_configurations_to_begin_with(bench):
 def test_pages_name_this_release():
     """In the names of tarballs and images."""
     release = re.search(r"^release=(\S+)", (REPO / "scripts/version").read_text(), re.M)[1]
-    files = [*(REPO / page for page in PAGES), *REPO.glob("examples/kubernetes/**/*.yaml")]
+    files = [*(REPO / page for page in PAGES), *REPO.glob("examples/**/*.yaml")]
     named = {found for file in files for found in re.findall(r"\bzk(?:fs|server)[-:](\d+\.\d+\.\d+)", file.read_text())}
     assert named == {release}
     assert f"This is version {release}," in (REPO / TOUR).read_text()
@@ -214,11 +220,12 @@ def test_links_lead_somewhere():
                 assert heading in names, f"{page}: {link}"
 
 
-def test_the_readme_leads_to_every_page():
-    linked = re.findall(r"\]\((docs/[^)#]+)\)", (REPO / TOUR).read_text().split("\n## The manual\n")[1])
-    pages = [page for page in PAGES if re.fullmatch(r"docs/(mount/|server/)?[^/]+", page)]
+def test_the_readme_leads_to_the_guide_and_the_index():
+    linked = re.findall(r"\]\(docs/([^)#]+)\)", (REPO / TOUR).read_text().split("\n## The manual\n")[1])
+    guide = (REPO / "docs/README.md").read_text().split("\n## The reference\n")[0]
+    pages = re.findall(r"^\| \[.*?\]\((.*?)\)", guide, re.M)
     assert len(pages) > 15
-    assert set(pages) - set(linked) == set()
+    assert {*pages, "README.md", "troubleshooting.md"} - set(linked) == set()
 
 
 def test_the_index_leads_to_every_page():

@@ -16,7 +16,8 @@ C_CLI = "/usr/lib/zookeeper/bin/cli_mt"
 
 def test_the_quick_start_of_the_readme(bench, checkout, new_network):
     """Each line must print what its comment promises. The host has its own network, so that port 2181 is free."""
-    *lines, last = read_blocks("README.md")[0][1].splitlines()
+    (block,) = [text for _, text in read_blocks("README.md") if text.startswith("make run ")]
+    *lines, last = block.splitlines()
     assert lines[0].startswith("make run ") and lines[-1].startswith("make stop ") and last.startswith("make test ")
     assert any("CLOSE_WRITE" in line for line in lines)
     shell = Shell(bench, [*new_network(["host"])["host"].prefix, "bash", "--norc", "--noprofile"])

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hosts as the documentation speaks of them: each has its name, a network, processes, mounts, an
-/etc and a /var/lib of its own, and the programs installed. It ends, with all that runs on it, when
+/etc, a /var/lib and a /var/cache of its own, and the programs installed. It ends, with all that runs on it, when
 its shell does.
 
 What is not there: systemd, in whose place `systemctl start|stop|restart zkserver` calls zkserver
-itself, and sshd, in whose place `scp FILE... HOST:DIR` copies. tests/packages has the real systemd."""
+itself, and sshd, in whose place `scp FILE... HOST:DIR` copies. tests/packages has the real systemd.
+For the unit zkfs@mnt-zk, `systemctl` runs zkfs with the settings in /etc/zkfs/mnt-zk.conf."""
 import shutil
 
 from .bench import BIN, REPO
@@ -21,6 +22,7 @@ set -e
 hostname "$1"
 mount --bind "$2/etc" /etc
 mount --bind "$2/var/lib" /var/lib
+mount --bind "$2/var/cache" /var/cache
 mount --bind {BIN} /usr/local/bin
 mount -t tmpfs tmpfs /mnt
 cd "$2/home"
@@ -28,7 +30,19 @@ exec bash --norc --noprofile
 """
 
 PROFILE = """
-systemctl() {{ "$2" "$1" >/dev/null 2>&1; }}
+run_mount_unit() (
+    . /etc/zkfs/mnt-zk.conf && mkdir -p /mnt/zk &&
+        zkfs "$ZKFS_HOSTS" /mnt/zk -o "$1,$ZKFS_OPTIONS" 2>/var/lib/journal || cat /var/lib/journal
+)
+systemctl() {{
+    case $* in
+    "enable --now --quiet zkfs@mnt-zk" | "start zkfs@mnt-zk") run_mount_unit nofail,mount_timeout=30 ;;
+    "reload zkfs@mnt-zk" | "reload zkfs@*") run_mount_unit takeover,nofail ;;
+    "stop zkfs@mnt-zk") umount /mnt/zk ;;
+    daemon-reload) ;;
+    *) "$2" "$1" >/dev/null 2>&1 ;;
+    esac
+}}
 scp() {{ local to=${{!#}}; cp "${{@:1:$#-1}}" "{}/${{to%%:*}}${{to#*:}}"; }}
 """
 
@@ -46,7 +60,7 @@ class Machines:
         known = ["127.0.0.1 localhost", *(f"{network[name].address} {name}" for name in names)]
         for name in names:
             folder = self._folder / name
-            for part in ("etc/zkserver", "var/lib/zkserver", "etc/krb5kdc", "var/lib/krb5kdc", "home"):
+            for part in ("etc/zkfs", "etc/zkserver", "var/cache", "var/lib/zkserver", "etc/krb5kdc", "var/lib/krb5kdc", "home"):
                 (folder / part).mkdir(parents=True)
             bench.sh(f"cp -a {KEPT} {folder}/etc", cwd="/etc")
             (folder / "etc/passwd").write_text(USERS)

@@ -3,7 +3,8 @@
 Each block of Markdown says what it is:
 
     console     `$ `, or with the name of a host `zk1$ ` and `zk1# `, begins a command, `> ` goes on
-                with it, everything else is what it prints. `each# ` is typed on zk1, zk2 and zk3 in turn
+                with it, everything else is what it prints. `each# ` is typed on zk1, zk2 and zk3 in turn,
+                and `web# ` on web1 and web2
     sh          a script that prints nothing, or commands that another test runs (ELSEWHERE)
     ini FILE    the whole of a file, on every host; any language will do
     ini >>FILE  what is added to it
@@ -48,6 +49,12 @@ ELSEWHERE = {
          "build/bin/zkcli set /greeting", "cat mnt/"],
         ("tests/e2e/docs/test_quick_start.py", 'read_blocks("README.md")'),
     ),
+    **dict.fromkeys(
+        ["zkfsctl lock /mnt/zk/nightly -- ./nightly-job  ", "zkfsctl publish new.conf /mnt/zk/web.conf",
+         "zkserver export --before-delete /app/db >", "systemctl reload zkfs@mnt-zk  ",
+         "mkdir -p /mnt/zk && mount", "ls -l /mnt/zk  ", "umount /mnt/zk"],
+        ("tests/e2e/docs/test_deploy.py", 'read_blocks("README.md")'),
+    ),
     "export PATH=": ("tests/e2e/harness/machines.py", '"PATH": '),
     "apt install ./zk": ("tests/packages/story", "dpkg -i ./*.deb"),
     "make install": ("tests/e2e/install/test_install.py", 'make("install"'),
@@ -78,6 +85,8 @@ _DISPLAY = re.compile(r"^\.Bd -literal[^\n]*\n(.*?)^\.Ed$", re.M | re.S)
 _PROMPT = re.compile(r"^(?:\$|(\w+)[$#]) ")
 END = "--- done ---"
 MEMBERS = ["zk1", "zk2", "zk3"]
+WEB_HOSTS = ["web1", "web2"]
+_HOSTS_OF_PROMPT = {"each": MEMBERS, "web": WEB_HOSTS}
 
 
 @dataclass
@@ -151,4 +160,4 @@ def _read_console(text):
             steps[-1].command += f"\n{line.removeprefix('> ')}"
         else:
             steps[-1].expected.append(line)
-    return [replace(step, host=host) for step in steps for host in (MEMBERS if step.host == "each" else [step.host])]
+    return [replace(step, host=host) for step in steps for host in _HOSTS_OF_PROMPT.get(step.host, [step.host])]

@@ -57,9 +57,12 @@ class SystemdHost:
                     return pid
         return None
 
+    def enter(self):
+        """Returns the prefix that runs a command on this host."""
+        return ["nsenter", "--target", str(self._init()), "--all", "--root", "--wd", "env", "-i", "PATH=/usr/sbin:/usr/bin"]
+
     def run(self, script, check=True):
-        enter = ["nsenter", "--target", self._init(), "--all", "--root", "--wd"]
-        return self.bench.run([*enter, "env", "-i", "PATH=/usr/sbin:/usr/bin", "sh", "-ec", script], check=check)
+        return self.bench.run([*self.enter(), "sh", "-ec", script], check=check)
 
     def shut_down(self):
         self.run("systemctl stop '*.service'")
