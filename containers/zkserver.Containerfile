@@ -10,7 +10,8 @@ RUN apt-get update && \
     groupadd --gid 1000 zookeeper && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \
     install -d -m 1777 -o zookeeper -g zookeeper /conf /data /datalog && \
-    mkdir -p /usr/libexec/zkserver && \
+    mkdir -p /usr/libexec/zkserver/wrapper && \
+    ln -s /usr/bin/zkcli /usr/bin/zkCli.sh /usr/libexec/zkserver/wrapper && \
     ln -s /usr/bin/zkserver /usr/libexec/zkserver/zkServer.sh && \
     ln -s /usr/libexec/zkserver/wrapper/zkserver /usr/bin/zkServer.sh && \
     ln -s zkcli /usr/bin/zkCli.sh

@@ -7,6 +7,7 @@ import pytest
 from host import REPO, SERVER_IMAGE, read_blocks
 
 START = "exec zkServer.sh start-foreground"
+WRITE = "zkserver-entrypoint zkserver version"
 OWN_FILE = "dataDir=/data\nclientPort=2181\ntickTime=1234\n4lw.commands.whitelist=*\n"
 MEMBER = "server.2=localhost:2888:3888;2181"
 VARIABLES = "-e ZOO_TICK_TIME=1234 -e ZOO_4LW_COMMANDS_WHITELIST='*'"
@@ -23,8 +24,12 @@ OFFICIAL = {
     "other directory": (f"{VARIABLES} -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
     "computed id": (f"{VARIABLES} {AS_MEMBER}", read_blocks("Your own command", "text", "reference/images.md")[0].split(":", 1)[1]),
     "official entrypoint": (f"{VARIABLES} --entrypoint sh", "-c 'exec /docker-entrypoint.sh zkServer.sh start-foreground'"),
-    "appended line": ("-e ZOO_4LW_COMMANDS_WHITELIST='*'", f"sh -c 'echo tickTime=1234 >>/conf/zoo.cfg; {START}'"),
-    "own file without myid": ("-v /srv/member.cfg:/conf/zoo.cfg:ro -e ZOO_MY_ID=2", f"sh -c '{START}'"),
+    "appended line": ("-e ZOO_4LW_COMMANDS_WHITELIST='*'", f"sh -c '{WRITE}; echo tickTime=1234 >>/conf/zoo.cfg; {START}'"),
+    "own file without myid": ("-v /srv/member.cfg:/conf/zoo.cfg:ro -e ZOO_MY_ID=2", f"sh -c '{WRITE}; {START}'"),
+    "edited file on a read-only root": (
+        "-e ZOO_4LW_COMMANDS_WHITELIST='*' --read-only",
+        f"sh -c '{WRITE}; sed -i s/=2000/=1234/ /dev/shm/*/zoo.cfg; {START}'",
+    ),
 }
 RELEASED = {
     "own file": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_TICK_TIME=9", ""),
@@ -36,10 +41,19 @@ RELEASED = {
     "copied if missing": ("-v /srv/own.cfg:/own.cfg", f"sh -c 'cp -n /own.cfg /conf/zoo.cfg; {START}'"),
     "own zkServer.sh": ("-v /srv/own.cfg:/own.cfg -v /srv/script:/opt/zkServer.sh", "/opt/zkServer.sh start-foreground"),
     "own zkserver": ("-v /srv/own.cfg:/own.cfg -v /srv/script:/usr/local/bin/zkserver", "env zkserver start-foreground"),
+    "own zkserver, installed late": (
+        "-v /srv/own.cfg:/own.cfg -v /srv/script:/script --user 0",
+        "sh -c 'cp /script /usr/local/bin/zkserver; exec zkserver start-foreground'",
+    ),
+    "file that reaches a volume late": (
+        "-v /srv/own.cfg:/own.cfg -v /conf",
+        f"sh -c 'zkServer.sh start-foreground || cp /own.cfg /conf/zoo.cfg; {START}'",
+    ),
+    "zkcli beside zkserver": ("-v /srv/own.cfg:/conf/zoo.cfg", f"sh -c '$(dirname $(command -v zkserver))/zkcli --version && {START}'"),
     "second entrypoint": (f"{VARIABLES} {AS_MEMBER}", "sh -c 'ZOO_MY_ID=2 exec zkserver-entrypoint zkServer.sh start-foreground'"),
     "edited file": (
         "-e ZOO_4LW_COMMANDS_WHITELIST='*'",
-        f"sh -c 'zkserver-entrypoint zkserver version; sed -i s/=2000/=1234/ /conf/zoo.cfg; {START}'",
+        f"sh -c '{WRITE}; sed -i s/=2000/=1234/ /conf/zoo.cfg; {START}'",
     ),
 }
 

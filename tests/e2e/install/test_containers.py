@@ -383,3 +383,17 @@ def test_an_incomplete_mounted_file_is_kept(bench, shell):
     done = shell("zkserver start-foreground", ZOO_ENABLE_QUORUM_AUTH="yes")
     assert "the variables set" in done.stderr and "dataDir is not set" in done.stderr
     assert bench.path("conf/zoo.cfg").read_text() == "tickTime=500\n"
+
+
+@pytest.mark.parametrize("text", ["", "datadir=/data/zk"], ids=["empty", "mistyped"])
+def test_a_file_that_a_script_has_spoilt_is_not_completed(shell, text):
+    done = shell(f"printf '{text}' >$ZOOCFGDIR/zoo.cfg; zkserver start-foreground")
+    assert done.returncode != 0 and "dataDir is not set" in done.stderr
+
+
+def test_a_script_with_its_own_file_still_notices_a_missing_myid(bench, shell):
+    """The script may react with `initialize --join`, which keeps an emptied member from voting."""
+    members = "".join(f"server.{number}=127.0.0.{number}:2888:3888;2181\n" for number in (1, 2, 3))
+    bench.path("conf/zoo.cfg").write_text(f"dataDir={bench.path('data')}\ninitLimit=5\nsyncLimit=2\n{members}")
+    done = shell("zkserver start-foreground", ZOO_MY_ID="2")
+    assert done.returncode != 0 and "myid is missing" in done.stderr
