@@ -82,6 +82,13 @@ def test_denial_by_the_mode_is_named(bench, new_mount):
             assert f"{denied} has mode 0755, owner 0 and group 0; mount with uid=, or gid= and umask=002" in done.stderr
 
 
+def test_advice_keeps_a_private_mount_private(bench, new_mount):
+    mount = new_mount(options=["allow_other", "gid=65534", "umask=027"])
+    bench.folder.parent.chmod(0o755)
+    member = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", shutil.copy(ZKFSCTL, bench.folder)]
+    assert "gid= and umask=007" in bench.run([*member, "lock", mount / "new", "--", "true"], check=False).stderr
+
+
 def test_wait_is_explained_only_on_a_terminal(bench, ctl, mount, zk):
     def start(*words):
         return Terminal(bench, [ZKFSCTL, *words])
