@@ -74,11 +74,12 @@ def test_host_that_joins_reads_no_report(ctl, new_mount, tap, version, options):
 
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])
-def test_busy_turns_cost_one_attempt_to_lock_and_a_failure_reads_one_report(ctl, new_mount, tap, zk, busy_turns):
-    """Without that one attempt, which is a write, a lagging server could hide another host's failure."""
+def test_busy_turns_cost_two_attempts_to_lock_and_a_failure_reads_one_report(ctl, new_mount, tap, zk, busy_turns):
+    """An attempt is a write. Without the first, a lagging server could hide a free turn, and without the second, a failure."""
     await_log(follow(ctl, new_mount(hosts=tap.hosts), "--parallel", MANY + 1, "--", "false"), "failed")
     assert b"state failed" in zk.get(f"/group/turns/{MANY + 1}")[0]
-    assert [zk.exists(f"/group/turns/.zklock.{number}").cversion for number in range(1, MANY + 1)] == [3] + [1] * (MANY - 1)
+    attempts = sum(zk.exists(f"/group/turns/.zklock.{number}").cversion // 2 for number in range(1, MANY + 1))
+    assert attempts == 2
     assert len(reports_read(tap)) == 1
 
 
