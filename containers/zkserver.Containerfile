@@ -17,8 +17,6 @@ RUN apt-get update && \
     ln -s zkcli /usr/bin/zkCli.sh
 COPY containers/zkserver-entrypoint /usr/bin/
 COPY containers/wrapper/zkserver /usr/libexec/zkserver/wrapper/
-# Scripts for the official image call this name. It is a copy, because a file that is mounted over a link would replace the target.
-COPY containers/zkserver-entrypoint /docker-entrypoint.sh
 
 ENV ZOO_DATA_LOG_DIR=/datalog ZOOCFGDIR=/conf
 USER 1000:1000

@@ -23,7 +23,7 @@ OFFICIAL = {
     "background": (f"{VARIABLES} --read-only", "sh -c 'zkServer.sh start && zkServer.sh print-cmd && sleep 600'"),
     "other directory": (f"{VARIABLES} -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
     "computed id": (f"{VARIABLES} {AS_MEMBER}", read_blocks("Your own command", "text", "reference/images.md")[0].split(":", 1)[1]),
-    "official entrypoint": (f"{VARIABLES} --entrypoint sh", "-c 'exec /docker-entrypoint.sh zkServer.sh start-foreground'"),
+    "replaced entrypoint": (f"{VARIABLES} --entrypoint sh", "-c 'exec zkserver-entrypoint zkServer.sh start-foreground'"),
     "appended line": ("-e ZOO_4LW_COMMANDS_WHITELIST='*'", f"sh -c '{WRITE}; echo tickTime=1234 >>/conf/zoo.cfg; {START}'"),
     "own file without myid": ("-v /srv/member.cfg:/conf/zoo.cfg:ro -e ZOO_MY_ID=2", f"sh -c '{WRITE}; {START}'"),
     "edited file on a read-only root": (
@@ -48,6 +48,16 @@ RELEASED = {
     "file that reaches a volume late": (
         "-v /srv/own.cfg:/own.cfg -v /conf",
         f"sh -c 'zkServer.sh start-foreground || cp /own.cfg /conf/zoo.cfg; {START}'",
+    ),
+    "file that reaches a volume's subdirectory late": (
+        "-v /srv/own.cfg:/own.cfg -e ZOO_CONF_DIR=/data/conf -e ZOOCFGDIR=/data/conf",
+        f"sh -c 'mkdir /data/conf; zkServer.sh start-foreground || cp /own.cfg /data/conf/zoo.cfg; {START}'",
+    ),
+    "file that is a pipe": ("-v /srv/own.cfg:/own.cfg", f"sh -c 'mkfifo /conf/zoo.cfg; cat /own.cfg >/conf/zoo.cfg & {START}'"),
+    "sourced entrypoint": ("-v /srv/own.cfg:/conf/zoo.cfg --entrypoint bash", f"-c '. zkserver-entrypoint' bash sh -c '{START}'"),
+    "link with the official entrypoint's name": (
+        f"{VARIABLES} --user 0",
+        "sh -c 'ln -s /usr/bin/zkserver-entrypoint /docker-entrypoint.sh && exec /docker-entrypoint.sh zkServer.sh start-foreground'",
     ),
     "zkcli beside zkserver": ("-v /srv/own.cfg:/conf/zoo.cfg", f"sh -c '$(dirname $(command -v zkserver))/zkcli --version && {START}'"),
     "second entrypoint": (f"{VARIABLES} {AS_MEMBER}", "sh -c 'ZOO_MY_ID=2 exec zkserver-entrypoint zkServer.sh start-foreground'"),

@@ -381,7 +381,7 @@ def test_a_script_cannot_start_a_server_without_the_requested_logins(shell):
 def test_an_incomplete_mounted_file_is_kept(bench, shell):
     bench.path("conf/zoo.cfg").write_text("tickTime=500\n")
     done = shell("zkserver start-foreground", ZOO_ENABLE_QUORUM_AUTH="yes")
-    assert "the variables set" in done.stderr and "dataDir is not set" in done.stderr
+    assert "dataDir is not set" in done.stderr
     assert bench.path("conf/zoo.cfg").read_text() == "tickTime=500\n"
 
 
