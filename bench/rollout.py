@@ -12,7 +12,7 @@ from programs import say
 # Hosts, and followers on each mount.
 SIZES = [(10, 1), (100, 1), (1000, 10)]
 # Hosts, each with a mount of its own, and the value of --parallel.
-PARALLEL_SIZES = [(40, 1), (100, 1), (200, 1), (100, 10), (100, 20), (100, 50), (400, 50)]
+PARALLEL_SIZES = [(40, 1), (100, 1), (200, 1), (100, 10), (100, 20), (100, 50)]
 
 
 def measure(bench: Bench, hosts: int, per_mount: int, has_cache: bool) -> float:
