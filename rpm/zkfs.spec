@@ -19,7 +19,8 @@ AutoReqProv: no
 Requires: glibc >= 2.34
 # The units' scripts use these programs.
 Requires: coreutils findutils gawk grep sed util-linux
-Requires(pre): /usr/sbin/useradd
+Requires(pre): /usr/sbin/useradd coreutils grep sed
+Requires(post): coreutils
 Recommends: fuse3
 Conflicts: systemd < 246
 
@@ -27,7 +28,7 @@ Conflicts: systemd < 246
 zkfs shows the znodes of a ZooKeeper ensemble as files and directories. This
 package contains the mount daemon zkfs, the tool zkfsctl, the ZooKeeper server
 zkserver and the shell zkcli. It bundles every library except glibc. The
-licences of those libraries are in /usr/share/doc/zkfs/licences.
+licences of those libraries are in /usr/share/licenses/zkfs.
 
 %prep
 tar --strip-components=1 -xf '%{zkfs_tarball}'
@@ -36,14 +37,40 @@ tar --strip-components=1 -xf '%{zkfs_tarball}'
 DESTDIR=%{buildroot} ./install /usr
 # rpm has its own list of files.
 rm %{buildroot}/usr/lib/zkfs/manifest
-mkdir -p %{buildroot}/var/lib/zkserver
+# These files are needed even where dnf is told to leave out /usr/share/doc.
+install -D -m 644 -t %{buildroot}/usr/share/zkfs share/doc/zkfs/examples/zoo.cfg
+install -D -m 644 -t %{buildroot}/usr/share/licenses/zkfs share/doc/zkfs/LICENSE share/doc/zkfs/copyright
+cp -a %{buildroot}/usr/share/doc/zkfs/licences/. %{buildroot}/usr/share/licenses/zkfs
+# The package owns neither the configuration nor the data directory. Otherwise rpm would reset their owners and modes in
+# an upgrade, and a removal would rename zoo.cfg, after which a member of an ensemble could start alone on the default file.
+rm -r %{buildroot}/etc
 
 %pre
+# The package takes over what an installed tarball has put outside /usr/local, so that uninstalling the tarball leaves it.
+# The tarball's copies of the manual must go first, because rpm cannot replace a directory with a link.
+manifest=/usr/local/lib/zkfs/manifest
+if [ "$1" = 1 ] && [ -f $manifest ]; then
+    for manual in /usr/share/doc/zkfs /usr/share/doc/zkserver /usr/share/doc/zkcli; do
+        if grep -q "^$manual/" $manifest; then rm -rf "$manual"; fi
+    done
+    sed -i '\|^/usr/local/|!d' $manifest
+fi
 getent group zkserver >/dev/null || groupadd --system zkserver
 getent passwd zkserver >/dev/null || useradd --system --gid zkserver --home-dir /var/lib/zkserver --no-create-home \
     --shell /sbin/nologin --comment "ZooKeeper server" zkserver
 
 %post
+is_missing() { [ ! -e "$1" ] && [ ! -L "$1" ]; }
+if [ "$1" = 1 ]; then
+    is_missing /etc/zkfs && install -d -m 755 /etc/zkfs
+    is_missing /var/lib/zkserver && install -d -m 750 -o zkserver -g zkserver /var/lib/zkserver
+    # The administrator may have removed the zoo.cfg of an earlier installation, so that the server uses Apache's.
+    if is_missing /etc/zkserver || is_missing /etc/zookeeper/conf/zoo.cfg; then
+        # A reconfig writes the new members beside zoo.cfg.
+        is_missing /etc/zkserver && install -d -m 775 -g zkserver /etc/zkserver
+        is_missing /etc/zkserver/zoo.cfg && install -m 644 /usr/share/zkfs/zoo.cfg /etc/zkserver/zoo.cfg
+    fi
+fi
 # A first installation enables no service, because most hosts only mount.
 [ -d /run/systemd/system ] && systemctl daemon-reload && [ "$1" -gt 1 ] || exit 0
 # The new program takes running mounts over. A restart is never tried instead, because it could break open files.
@@ -57,8 +84,8 @@ done
 systemctl try-restart zkserver.service || true
 
 %preun
-# Mounts keep running, as they do when the Debian package is removed.
-if [ "$1" = 0 ] && command -v systemctl >/dev/null; then
+# Mounts keep running, as they do when the Debian package is removed. So does the server of an installed tarball.
+if [ "$1" = 0 ] && [ ! -e /usr/local/lib/systemd/system/zkserver.service ] && command -v systemctl >/dev/null; then
     systemctl --quiet --no-reload disable zkserver.service || true
     [ ! -d /run/systemd/system ] || systemctl stop zkserver.service || true
 fi
@@ -75,9 +102,5 @@ fi
 /usr/share/bash-completion/completions/*
 /usr/share/doc/zk*
 /usr/share/man/man*/*
-%dir /etc/zkfs
-# A reconfig writes the new members beside zoo.cfg.
-%dir %attr(775,root,zkserver) /etc/zkserver
-# The administrator may have removed zoo.cfg, so that the server uses Apache's.
-%config(noreplace,missingok) /etc/zkserver/zoo.cfg
-%dir %attr(750,zkserver,zkserver) /var/lib/zkserver
+/usr/share/zkfs
+%license /usr/share/licenses/zkfs
