@@ -46,6 +46,9 @@ cp -a %{buildroot}/usr/share/doc/zkfs/licences/. %{buildroot}/usr/share/licenses
 rm -r %{buildroot}/etc
 
 %pre
+getent group zkserver >/dev/null || groupadd --system zkserver
+getent passwd zkserver >/dev/null || useradd --system --gid zkserver --home-dir /var/lib/zkserver --no-create-home \
+    --shell /sbin/nologin --comment "ZooKeeper server" zkserver || exit 1
 # The package takes over what an installed tarball has put outside /usr/local, so that uninstalling the tarball leaves it.
 # The tarball's copies of the manual must go first, because rpm cannot replace a directory with a link.
 manifest=/usr/local/lib/zkfs/manifest
@@ -55,9 +58,8 @@ if [ "$1" = 1 ] && [ -f $manifest ]; then
     done
     sed -i '\|^/usr/local/|!d' $manifest
 fi
-getent group zkserver >/dev/null || groupadd --system zkserver
-getent passwd zkserver >/dev/null || useradd --system --gid zkserver --home-dir /var/lib/zkserver --no-create-home \
-    --shell /sbin/nologin --comment "ZooKeeper server" zkserver
+# A tarball with the prefix /usr must not remove the configuration either.
+[ ! -f /usr/lib/zkfs/manifest ] || sed -i '\|^/etc/|d' /usr/lib/zkfs/manifest
 
 %post
 is_missing() { [ ! -e "$1" ] && [ ! -L "$1" ]; }
@@ -81,7 +83,7 @@ systemctl list-units --state=active --plain --no-legend --full 'zkfs@*.service' 
             "zkfs: To upgrade it, run systemctl restart '$unit' when no program uses the mount." >&2
     fi
 done
-systemctl try-restart zkserver.service || true
+[ -e /usr/local/lib/systemd/system/zkserver.service ] || systemctl try-restart zkserver.service || true
 
 %preun
 # Mounts keep running, as they do when the Debian package is removed. So does the server of an installed tarball.
