@@ -11,9 +11,9 @@ RUN apt-get update && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \
     install -d -m 1777 -o zookeeper -g zookeeper /conf /data /datalog && \
     mkdir -p /usr/libexec/zkserver/wrapper && \
-    ln -s /usr/bin/zkcli /usr/bin/zkCli.sh /usr/libexec/zkserver/wrapper && \
-    ln -s /usr/bin/zkserver /usr/libexec/zkserver/zkServer.sh && \
-    ln -s /usr/libexec/zkserver/wrapper/zkserver /usr/bin/zkServer.sh && \
+    ln -s /usr/bin/zkcli /usr/bin/zkCli.sh /usr/bin/zkserver-entrypoint /usr/libexec/zkserver/wrapper && \
+    ln -s zkserver /usr/libexec/zkserver/wrapper/zkServer.sh && \
+    ln -s zkserver /usr/bin/zkServer.sh && \
     ln -s zkcli /usr/bin/zkCli.sh
 COPY containers/zkserver-entrypoint /usr/bin/
 COPY containers/wrapper/zkserver /usr/libexec/zkserver/wrapper/

@@ -16,7 +16,7 @@ AS_MEMBER = f"-e ZOO_SERVERS='{MEMBER}' -e ZOO_STANDALONE_ENABLED=false"
 # Each set-up has the options of `docker run` and a command. Its server must report a tickTime of 1234.
 OFFICIAL = {
     "shell": (VARIABLES, f"sh -c '{START}'"),
-    "login shell": (VARIABLES, f"bash -lc '{START}'"),
+    "login shell": (VARIABLES, "bash -lc 'exec zkserver-entrypoint zkServer.sh start-foreground'"),
     "zkserver in a shell": (VARIABLES, "sh -c 'exec zkserver --config /conf start-foreground'"),
     "path": (VARIABLES, "/usr/bin/zkserver start-foreground"),
     "relative path": (VARIABLES, "bin/zkServer.sh start-foreground"),
@@ -58,6 +58,10 @@ RELEASED = {
     "link with the official entrypoint's name": (
         f"{VARIABLES} --user 0",
         "sh -c 'ln -s /usr/bin/zkserver-entrypoint /docker-entrypoint.sh && exec /docker-entrypoint.sh zkServer.sh start-foreground'",
+    ),
+    "own script in place of zkServer.sh": (
+        "-v /srv/own.cfg:/own.cfg -v /srv/script:/script --user 0",
+        f"sh -c 'cp --remove-destination /script /usr/bin/zkServer.sh; {START}'",
     ),
     "zkcli beside zkserver": ("-v /srv/own.cfg:/conf/zoo.cfg", f"sh -c '$(dirname $(command -v zkserver))/zkcli --version && {START}'"),
     "second entrypoint": (f"{VARIABLES} {AS_MEMBER}", "sh -c 'ZOO_MY_ID=2 exec zkserver-entrypoint zkServer.sh start-foreground'"),
