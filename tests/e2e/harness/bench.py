@@ -320,7 +320,7 @@ class Bench:
                 complaints.append(f"left running: {pid} {command}")
                 os.kill(pid, signal.SIGKILL)
         for process in self.processes:
-            if process.is_running():
+            if process.popen.pid in left or process.is_running():
                 process.popen.kill()
                 process.killed_by_test = True
             process.popen.wait()
