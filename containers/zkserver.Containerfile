@@ -10,13 +10,9 @@ RUN apt-get update && \
     groupadd --gid 1000 zookeeper && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \
     install -d -m 1777 -o zookeeper -g zookeeper /conf /data /datalog && \
-    mkdir -p /usr/libexec/zkserver/wrapper && \
-    ln -s /usr/bin/zkcli /usr/bin/zkCli.sh /usr/bin/zkserver-entrypoint /usr/libexec/zkserver/wrapper && \
-    ln -s zkserver /usr/libexec/zkserver/wrapper/zkServer.sh && \
     ln -s zkserver /usr/bin/zkServer.sh && \
     ln -s zkcli /usr/bin/zkCli.sh
 COPY containers/zkserver-entrypoint /usr/bin/
-COPY containers/wrapper/zkserver /usr/libexec/zkserver/wrapper/
 
 ENV ZOO_DATA_LOG_DIR=/datalog ZOOCFGDIR=/conf
 USER 1000:1000

@@ -7,6 +7,7 @@ import pytest
 from host import REPO, SERVER_IMAGE, read_blocks
 
 START = "exec zkServer.sh start-foreground"
+CONFIGURE_AND_START = "exec zkserver-entrypoint zkServer.sh start-foreground"
 WRITE = "zkserver-entrypoint zkserver version"
 OWN_FILE = "dataDir=/data\nclientPort=2181\ntickTime=1234\n4lw.commands.whitelist=*\n"
 MEMBER = "server.2=localhost:2888:3888;2181"
@@ -15,20 +16,17 @@ AS_MEMBER = f"-e ZOO_SERVERS='{MEMBER}' -e ZOO_STANDALONE_ENABLED=false"
 
 # Each set-up has the options of `docker run` and a command. Its server must report a tickTime of 1234.
 OFFICIAL = {
-    "shell": (VARIABLES, f"sh -c '{START}'"),
-    "login shell": (VARIABLES, "bash -lc 'exec zkserver-entrypoint zkServer.sh start-foreground'"),
-    "zkserver in a shell": (VARIABLES, "sh -c 'exec zkserver --config /conf start-foreground'"),
-    "path": (VARIABLES, "/usr/bin/zkserver start-foreground"),
-    "relative path": (VARIABLES, "bin/zkServer.sh start-foreground"),
-    "background": (f"{VARIABLES} --read-only", "sh -c 'zkServer.sh start && zkServer.sh print-cmd && sleep 600'"),
-    "other directory": (f"{VARIABLES} -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
+    "shell": (VARIABLES, f"sh -c '{CONFIGURE_AND_START}'"),
+    "login shell": (VARIABLES, f"bash -lc '{CONFIGURE_AND_START}'"),
+    "background": (f"{VARIABLES} --read-only", "sh -c 'zkserver-entrypoint zkServer.sh start && sleep 600'"),
+    "other directory": (f"{VARIABLES} -e ZOO_CONF_DIR=/tmp", f"sh -c '{CONFIGURE_AND_START}'"),
     "computed id": (f"{VARIABLES} {AS_MEMBER}", read_blocks("Your own command", "text", "reference/images.md")[0].split(":", 1)[1]),
-    "replaced entrypoint": (f"{VARIABLES} --entrypoint sh", "-c 'exec zkserver-entrypoint zkServer.sh start-foreground'"),
+    "replaced entrypoint": (f"{VARIABLES} --entrypoint sh", f"-c '{CONFIGURE_AND_START}'"),
     "appended line": ("-e ZOO_4LW_COMMANDS_WHITELIST='*'", f"sh -c '{WRITE}; echo tickTime=1234 >>/conf/zoo.cfg; {START}'"),
     "own file without myid": ("-v /srv/member.cfg:/conf/zoo.cfg:ro -e ZOO_MY_ID=2", f"sh -c '{WRITE}; {START}'"),
     "edited file on a read-only root": (
         "-e ZOO_4LW_COMMANDS_WHITELIST='*' --read-only",
-        f"sh -c '{WRITE}; sed -i s/=2000/=1234/ /dev/shm/*/zoo.cfg; {START}'",
+        f"sh -c '{WRITE}; sed -i s/=2000/=1234/ /dev/shm/zkserver/zoo.cfg; {START} /dev/shm/zkserver/zoo.cfg'",
     ),
 }
 RELEASED = {
@@ -44,6 +42,14 @@ RELEASED = {
     "own zkserver, installed late": (
         "-v /srv/own.cfg:/own.cfg -v /srv/script:/script --user 0",
         "sh -c 'cp /script /usr/local/bin/zkserver; exec zkserver start-foreground'",
+    ),
+    "file that is written after a failed start": (
+        "-v /srv/own.cfg:/own.cfg",
+        f"sh -c 'zkServer.sh start-foreground || cp /own.cfg /conf/zoo.cfg; {START}'",
+    ),
+    "program in PATH": (
+        "-v /srv/own.cfg:/conf/zoo.cfg",
+        f"sh -c 'cmp $(command -v zkserver) /usr/bin/zkserver && {START}'",
     ),
     "file that reaches a volume late": (
         "-v /srv/own.cfg:/own.cfg -v /conf",
@@ -127,3 +133,15 @@ def test_remedy_for_a_directory_that_docker_has_created(host, volume):
     assert done.returncode == 1 and remedy, done.stderr
     host.sh(f"{remedy[1]} /srv/new{volume}; docker start zk")
     assert_configured(host)
+
+
+@pytest.mark.parametrize(
+    "options, command",
+    [("-v /srv/own.cfg:/conf/zoo.cfg -v /srv/root:/datalog -d", ""), ("-v /srv/root:/datalog:ro", "zkserver version")],
+    ids=["unused directory", "command that does not write"],
+)
+def test_no_remedy_for_a_directory_that_the_server_does_not_write(host, options, command):
+    host.sh(f"docker run --name zk -p 2181:2181 {options} {SERVER_IMAGE} {command}")
+    if not command:
+        assert_configured(host)
+    assert "entrypoint:" not in host.sh("docker logs zk 2>&1")

@@ -329,71 +329,19 @@ def test_image_has_the_plugin_for_a_password_login(image):
     assert re.search(r"apt-get install .* libsasl2-modules ", (REPO / f"containers/{image}.Containerfile").read_text())
 
 
-@pytest.fixture
-def shell(bench, container):
-    """shell(script, NAME=value ...) runs a script as the container's command, with ZOOCFGDIR set as in the image."""
-    return lambda script, **variables: container("sh", "-ec", script, ZOOCFGDIR=bench.path("conf"), **variables)
-
-
+@pytest.mark.parametrize("verb", ["check-config", "start-foreground"])
 @pytest.mark.parametrize("command", [["sh", "-c", 'exec zkserver "$@"', "sh"], ["env", "zkserver"], [BIN / "zkserver"]], ids=["sh", "env", "path"])
-def test_an_indirect_command_finds_its_configuration(bench, container, command):
-    done = container(*command, "check-config", bench.path("conf/zoo.cfg"), ZOO_TICK_TIME="500")
-    assert done.returncode == 0, done.stderr
-    assert settings(bench.path("conf/zoo.cfg").read_text())["tickTime"] == "500"
+def test_an_indirect_command_gets_no_configuration(bench, container, command, verb):
+    """The container may be restarted until its own zoo.cfg arrives. A default server would be open to every client meanwhile."""
+    done = container(*command, verb, bench.path("conf/zoo.cfg"), ZOO_ADMINSERVER_ENABLED="no", ZOO_PORT_NUMBER=free_port())
+    assert done.returncode != 0 and os.listdir(bench.path("data")) == os.listdir(bench.path("conf")) == []
 
 
-@pytest.mark.parametrize(
-    "script",
-    [
-        "export ZOO_MY_ID=2; exec zkserver check-config",
-        f"ZOO_MY_ID=2 {ENTRYPOINT} zkserver check-config",
-        "[ -e $ZOO_DATA_DIR/myid ] || echo 2 >$ZOO_DATA_DIR/myid; exec zkserver check-config",
-    ],
-    ids=["variable", "second entrypoint", "file"],
-)
-def test_a_script_chooses_the_id(bench, shell, script):
-    assert shell(script).returncode == 0
+def test_a_script_finds_the_server_itself(container):
+    """start-stop-daemon needs the executable, and so does a script that copies it."""
+    assert container("sh", "-c", "command -v zkserver").stdout == f"{BIN}/zkserver\n"
+
+
+def test_a_script_can_call_the_entrypoint_with_its_own_variables(bench, container):
+    assert container("sh", "-c", f"export ZOO_MY_ID=2; exec {ENTRYPOINT} zkserver check-config").returncode == 0
     assert bench.path("data/myid").read_text() == "2\n"
-
-
-@pytest.mark.parametrize(
-    "script",
-    [
-        "zkserver version",
-        "! zkserver status",
-        "zkserver check-config || echo the script would now write its own file",
-        "! zkserver start-foreground /missing/zoo.cfg",
-        "! zkserver --config /missing start-foreground",
-        "zkserver start --help",
-        'test "$ZOO_CLIENT_PASSWORD" = secret',
-    ],
-)
-def test_a_script_that_needs_no_configuration_gets_none(bench, shell, script):
-    assert shell(script, ZOO_CLIENT_PASSWORD="secret").returncode == 0
-    assert os.listdir(bench.path("data")) == os.listdir(bench.path("conf")) == []
-
-
-def test_a_script_cannot_start_a_server_without_the_requested_logins(shell):
-    done = shell("zkserver start-foreground", ZOO_ENABLE_AUTH="yes")
-    assert done.returncode == 1 and "ZOO_SERVER_USERS" in done.stderr
-
-
-def test_an_incomplete_mounted_file_is_kept(bench, shell):
-    bench.path("conf/zoo.cfg").write_text("tickTime=500\n")
-    done = shell("zkserver start-foreground", ZOO_ENABLE_QUORUM_AUTH="yes")
-    assert "dataDir is not set" in done.stderr
-    assert bench.path("conf/zoo.cfg").read_text() == "tickTime=500\n"
-
-
-@pytest.mark.parametrize("text", ["", "datadir=/data/zk"], ids=["empty", "mistyped"])
-def test_a_file_that_a_script_has_spoilt_is_not_completed(shell, text):
-    done = shell(f"printf '{text}' >$ZOOCFGDIR/zoo.cfg; zkserver start-foreground")
-    assert done.returncode != 0 and "dataDir is not set" in done.stderr
-
-
-def test_a_script_with_its_own_file_still_notices_a_missing_myid(bench, shell):
-    """The script may react with `initialize --join`, which keeps an emptied member from voting."""
-    members = "".join(f"server.{number}=127.0.0.{number}:2888:3888;2181\n" for number in (1, 2, 3))
-    bench.path("conf/zoo.cfg").write_text(f"dataDir={bench.path('data')}\ninitLimit=5\nsyncLimit=2\n{members}")
-    done = shell("zkserver start-foreground", ZOO_MY_ID="2")
-    assert done.returncode != 0 and "myid is missing" in done.stderr
