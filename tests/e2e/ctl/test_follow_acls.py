@@ -6,8 +6,9 @@ import pytest
 from kazoo.security import make_acl, make_digest_acl
 
 from harness import rawzk
-from harness.ctl import await_log
+from harness.ctl import ZKFSCTL, await_log
 from harness.files import mode
+from harness.terminal import CTRL_C, Terminal
 from harness.waiting import wait_for
 
 FAST = ["--debounce", 0, "--settle", 0]
@@ -40,7 +41,7 @@ def test_outage_does_not_make_the_installed_copy_private(bench, tap, ctl, new_mo
 
 def test_acls_are_read_several_at_a_time_and_for_private_files_too(bench, tap, ctl, new_mount, zk):
     def asked():
-        return {path for kind, path in tap.asked if kind == rawzk.GET_ACL and path.startswith("/conf/")}
+        return {path for kind, path in tap.asked if kind == rawzk.GET_ACL and path.startswith("/conf")}
 
     create_source(zk, 40)
     zk.set_acls("/conf/f7", [make_acl("ip", "127.0.0.1", all=True)])
@@ -51,10 +52,10 @@ def test_acls_are_read_several_at_a_time_and_for_private_files_too(bench, tap, c
     tap.forget()
     tap.hold()
     follower.popen.send_signal(signal.SIGHUP)
-    wait_for("several requests are in flight", lambda: len(asked()) >= 8)
-    assert len(asked()) <= 16
+    wait_for("several requests are in flight", lambda: len(asked()) >= 4)
+    assert len(asked()) == 4, "more threads could use up a limit on tasks that the follower shares with its service"
     tap.release()
-    wait_for("every ACL has been read", lambda: len(asked()) == 40)
+    wait_for("every ACL has been read", lambda: len(asked()) == 41)
 
 
 @pytest.mark.slow
@@ -65,6 +66,12 @@ def test_unreadable_file_is_named_by_the_follower_and_by_wait(bench, ctl, mount,
     follower = ctl.start("follow", mount / "conf", "--to", "etc", "--group", mount / "rollout", "--name", "h", *FAST)
     await_log(follower, f"cannot read {mount / 'conf/key'}: ")
     zk.create("/readable", b"1")
-    waiter = ctl.start("wait", mount / "readable", "--group", mount / "rollout", "--timeout", "1h")
-    await_log(waiter, f"still waiting for the host h, whose last report is: cannot read the source: Permission denied for {mount / 'conf/key'}")
-    assert waiter.terminate() == 128 + signal.SIGTERM
+    words = ["wait", mount / "readable", "--group", mount / "rollout", "--timeout", "1h"]
+    script = ctl.start(*words)
+    for _ in range(2):  # By the end of the second wait, the script has waited long enough for a message too.
+        terminal = Terminal(bench, [ZKFSCTL, *words])
+        report = f"cannot read the source: Permission denied for {mount / 'conf/key'}"
+        terminal.wait_to_see(f"still waiting for the host h, whose last report is: {report}")
+        terminal.press(CTRL_C)
+        terminal.end()
+    assert script.terminate() == 128 + signal.SIGTERM and "still waiting" not in script.log()

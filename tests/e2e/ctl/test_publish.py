@@ -249,6 +249,7 @@ def test_terminal_is_warned_of_a_new_file_that_is_more_readable_than_its_source(
     ):
         terminal = Terminal(bench, ["sh", "-c", f"umask 022; {script}", ZKFSCTL])
         assert terminal.end() == 0 and ("has mode 644, although its source has mode 600" in terminal.shown) == warns, script
+    assert ctl.run("publish", "key", "mnt/g").stderr == ""
 
 
 def test_open_file_returns_with_the_acl_of_the_mount(ctl, mount, new_mount, zk):
@@ -340,11 +341,16 @@ def test_damaged_history_does_not_prevent_the_restore(bench, zk, publisher):
     assert publisher.wait() == 1 and "damaged in line 1" in publisher.log() and zk.get("/conf")[0] == b"old"
 
 
-def test_value_that_replaces_an_unfinished_rollout_gets_a_warning(ctl, mount):
+def test_value_that_replaces_an_unfinished_rollout_gets_a_warning_at_a_terminal(bench, ctl, mount):
     mount.write("conf", b"old")
-    said = [ctl.run(*words_of(mount, group=True), "--hosts", 1, "--timeout", 0.1, stdin=value).stderr for value in ("a", "a", "b")]
-    assert ["history/2 has not finished" in text for text in said] == [False, False, True]
-    assert all("run the same command again" in text for text in said)
+    words = [*words_of(mount, "value", group=True), "--hosts", 1, "--timeout", 0.1]
+    for value, warns in ("a", False), ("a", False), ("b", True):
+        bench.path("value").write_text(value)
+        terminal = Terminal(bench, [ZKFSCTL, *words])
+        assert terminal.end() == 75 and ("history/2 has not finished" in terminal.shown) == warns
+    bench.path("value").write_text("c")
+    said = ctl.run(*words).stderr
+    assert "has not finished" not in said and "run the same command again" in said and said.endswith("the new value is stored\n")
 
 
 def test_timeout_restores_nothing(ctl, mount, zk):

@@ -11,16 +11,26 @@ from harness.bench import BROKEN_LINE
 from harness.ctl import ZKFSCTL
 from harness.publishing import files_of, make, words_of
 from harness.terminal import Terminal
+from harness.waiting import TIMEOUT
 
 LOCAL = [make_acl("ip", "127.0.0.1", all=True)]
 WRITES = {rawzk.CREATE, rawzk.DELETE, rawzk.SET_DATA, rawzk.SET_ACL}
 
 
-def publish(ctl, *words):
+def publish_in_script(ctl, *words):
     """Returns standard error."""
     done = ctl.run("publish", *words)
     assert done.returncode == 0, done.stderr
     return done.stderr
+
+
+def publish(ctl, *words):
+    """Returns the messages that a user sees: at a terminal, or for a preview even in a script."""
+    if "--dry-run" in words:
+        return publish_in_script(ctl, *words)
+    terminal = Terminal(ctl.bench, [ZKFSCTL, "publish", *words])
+    assert terminal.end() == 0, terminal.shown
+    return terminal.shown
 
 
 def test_dry_run_lists_the_changes_and_writes_nothing(bench, tap, ctl, new_mount, zk):
@@ -73,7 +83,7 @@ def test_dry_run_fails_as_the_real_command_does(bench, ctl, mount, zk):
 
 
 @pytest.mark.parametrize("has_posix", [True, False], ids=["posix", "plain"])
-def test_new_file_that_is_exposed_is_named_in_advance_and_in_a_pipeline(bench, ctl, new_mount, has_posix):
+def test_new_file_that_is_exposed_is_named_in_advance_and_at_a_terminal(bench, ctl, new_mount, has_posix):
     mount = new_mount(options=["posix"] * has_posix)
     for name in "own", "parent", "group":
         make(bench, name, {"key": b"1", "main": b"1"})
@@ -102,16 +112,52 @@ def test_changed_file_is_named_only_at_a_terminal_or_in_a_dry_run(bench, ctl, mo
     assert publish(ctl, source, mount / "conf") == ""
     source.chmod(0o700)
     (source / "f0").write_text("1")
-    assert "conf/f0;" in publish(ctl, source, mount / "conf", "--dry-run") and publish(ctl, source, mount / "conf") == ""
+    assert "conf/f0;" in publish(ctl, source, mount / "conf", "--dry-run") and publish_in_script(ctl, source, mount / "conf") == ""
     for file in source.iterdir():
         file.write_text("2")
-    terminal = Terminal(bench, [ZKFSCTL, "publish", source, mount / "conf"])
-    assert terminal.end() == 0 and re.fullmatch(r"zkfsctl: warning: .*conf/f2 and 2 more;.*\n", terminal.shown)
+    assert re.fullmatch(r"zkfsctl: warning: .*conf/f2 and 2 more;.*\n", publish(ctl, source, mount / "conf"))
+
+
+def test_scheduled_job_that_succeeds_prints_no_warning(bench, ctl, new_mount, zk):
+    """Each of these commands is right for some job, and cron mails whatever the job prints."""
+    def is_warned_only_in_a_preview(*words):
+        return "warning" in publish_in_script(ctl, *words, "--dry-run") and publish_in_script(ctl, *words) == ""
+
+    mount = new_mount(options=["posix"])
+    private = make(bench, "private", {"main": b"1"})
+    (private / "main").chmod(0o600)
+    assert is_warned_only_in_a_preview(private / "main", mount / "file"), "a source from mktemp"
+    (mount / "dir").mkdir()
+    (private / "main").chmod(0o644)
+    private.chmod(0o700)
+    assert is_warned_only_in_a_preview(private, mount / "dir"), "a source from mktemp -d"
+    assert is_warned_only_in_a_preview(make(bench, "checkout", {"main": b"1", ".git/HEAD": b"1"}), mount / "checkout")
+
+    plain, history = make(bench, "plain", {"main": b"1"}), ["--history", mount / "site/history"]
+    assert publish_in_script(ctl, plain, mount / "site/conf", *history) == ""
+    mount.write("site/conf/drift", b"1")
+    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "a job that removes what others have added"
+    (mount / "site/conf/main").chmod(0o600)
+    (plain / "main").write_text("the first secret")
+    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "the history has only public values"
+    assert publish_in_script(ctl, make(bench, "without", {"other": b"1"}), mount / "site/conf", *history) == ""
+    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "the file is to stay private"
+    assert is_warned_only_in_a_preview(plain, mount / "site"), "a job that resets a tree for tests"
+
+    zk.create("/staged", b"1", acl=LOCAL)
+    assert publish_in_script(ctl, mount / "staged", mount / "released") == ""
+
+
+def test_scheduled_job_is_told_of_a_mode_that_it_has_requested_in_vain(bench, ctl, new_mount):
+    mount, source = new_mount(options=["posix"]), make(bench, "source", {"key": b"1"})
+    assert publish_in_script(ctl, source, mount / "conf") == ""
+    (source / "key").write_text("2")
+    assert "conf/key" in publish_in_script(ctl, source, mount / "conf", "--mode", "600")
 
 
 def test_here_document_is_no_private_source(bench, mount):
-    script = 'umask 077; echo text >file; exec <file; rm file; umask 022; "$0" publish - mnt/conf'
-    assert bench.run(["sh", "-c", script, ZKFSCTL]).stderr == "" and mount.read("conf") == b"text\n"
+    terminal = Terminal(bench, ["sh", "-c", 'umask 077; echo text >file; exec <file; rm file; umask 022; "$0" publish - mnt/conf', ZKFSCTL])
+    assert (terminal.end(), terminal.shown) == (0, "") and mount.read("conf") == b"text\n"
 
 
 def test_deletion_of_foreign_entries_is_named_with_the_command_that_undoes_it(bench, ctl, mount, zk):
@@ -145,7 +191,7 @@ def test_empty_name_is_reported_after_a_chmod_of_the_parent(bench, ctl, new_moun
     assert "web/other/" in publish(ctl, make(bench, "conf", {"mine/main": b"1"}), mount / "web")
 
 
-def test_scheduled_job_hears_nothing_of_the_history(bench, ctl, new_mount):
+def test_copy_with_the_group_root_is_not_named(bench, ctl, new_mount):
     mount, key = new_mount(options=["posix"]), make(bench, "source", {"key": b"1"}) / "key"
     words = [key, mount / "key", "--history", mount / "history"]
     assert publish(ctl, *words, "--mode", "640") == ""
@@ -153,7 +199,6 @@ def test_scheduled_job_hears_nothing_of_the_history(bench, ctl, new_mount):
     key.write_text("2")
     assert publish(ctl, *words) == "", "only the group root can read the first copy"
     (mount / "key").chmod(0o600)
-    assert publish(ctl, *words) == "", "nothing has changed"
     assert "the saved value" in publish(ctl, *words, "--dry-run")
 
 
@@ -163,7 +208,7 @@ def test_deleted_history_and_git_repository_are_named(bench, ctl, mount):
     said = publish(ctl, source, mount / "site", "--dry-run")
     assert f"would delete the history {mount / 'site/history'}/," in said and "every previous entry" in said
     said = publish(ctl, source, mount / "site")
-    assert f"has deleted the history {mount / 'site/history'}/," in said and "every previous entry" not in said
+    assert f"has deleted the history {mount / 'site/history'}/," in said and "every previous entry" in said
     assert re.fullmatch(r".*git/\.git/.*git archive.*\n", publish(ctl, make(bench, "git", {"main": b"1", ".git/config": b"1"}), mount / "site"))
 
 
@@ -185,6 +230,20 @@ def test_mode_from_the_history_is_explained(bench, ctl, new_mount):
     (source / "extra").chmod(0o644)
     assert "conf/extra would get a narrower mode" in publish(ctl, *words_of(mount, source)[1:], "--dry-run")
     assert re.fullmatch(r".*conf/extra got a narrower mode.*/history/3\n", publish(ctl, *words_of(mount, source)[1:]))
+
+
+def test_script_is_told_of_a_mode_from_the_history_if_the_hosts_reject_it(bench, ctl, new_mount):
+    mount = new_mount(options=["posix"])
+    source = make(bench, "source", {"main": b"1", "extra": b"1"})
+    (source / "extra").chmod(0o600)
+    for name in source, make(bench, "without", {"main": b"1"}):
+        assert publish_in_script(ctl, *words_of(mount, name)[1:]) == ""
+    common = [mount / "conf", "--group", mount / "rollout", "--timeout", TIMEOUT]
+    ctl.start("follow", *common, "--to", "etc", "--settle", 0, "--check", 'test ! -e "$ZKFS_FILE/extra"', "--", "true")
+    assert ctl.run("wait", *common, "--hosts", 1).returncode == 0
+    (source / "extra").chmod(0o644)
+    done = ctl.run(*words_of(mount, source, group=True))
+    assert done.returncode == 1 and done.stderr.count("conf/extra got a narrower mode") == 1
 
 
 def test_new_file_that_lacks_the_private_acl_of_its_source_is_named(ctl, mount, new_mount, zk):
