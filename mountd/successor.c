@@ -223,7 +223,9 @@ static void *wait_for_lock(void *lock)
  * creating and then releasing them. */
 static char *check_resources(void)
 {
-    enum { THREADS = 16, DESCRIPTORS = 32 };
+    /* THREADS leaves out the two couriers (fusefs/runtime/courier.h), because the new daemon can do
+     * without them, and the running daemon's couriers count towards the same limit. */
+    enum { THREADS = 14, DESCRIPTORS = 32 };
     pthread_t threads[THREADS];
     int fds[DESCRIPTORS];
     int thread_count = 0;

@@ -34,7 +34,8 @@ bool ignored_modes_exposes(const struct core *core, unsigned mode)
 void ignored_modes_warn(struct core *core, const char *path, unsigned mode)
 {
     struct ignored_modes *all = core->ignored_modes;
-    if (all->logged_count == 0 || core->now.ms - all->first_logged_ms >= DAY_MS) {
+    bool is_first = all->logged_count == 0;
+    if (is_first || core->now.ms - all->first_logged_ms >= DAY_MS) {
         all->logged_count = 0;
         all->first_logged_ms = core->now.ms;
     }
@@ -58,7 +59,8 @@ void ignored_modes_warn(struct core *core, const char *path, unsigned mode)
     } else if (siblings + 1 == IGNORED_MODES_PER_DIR) {
         limit = "; further files of its directory are not logged for up to a day";
     }
-    action_log(core, LOG_WARN, "posix",
+    /* An alert on warnings should fire once for a mount's options, and not every day. */
+    action_log(core, is_first ? LOG_WARN : LOG_INFO, "posix",
                "ignoring mode %04o path=%s: other users can still read it; mount with -o posix to "
                "store modes%s",
                mode & 07777, path, limit);

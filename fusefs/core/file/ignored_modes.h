@@ -8,7 +8,8 @@
  *
  * Programs such as sed, rsync and tar give a file a private mode only while they write it. A file
  * is therefore logged only if it still exists a few seconds later, and has not been given a public
- * mode since. The number of warnings is limited for each directory and for each day.
+ * mode since. Only the daemon's first such line has the level WARN, and the number of lines is
+ * limited for each directory and for each day.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -57,7 +58,7 @@ void ignored_modes_fini(struct ignored_modes *all);
 
 /* Returns true if the mount lets users read a file whom this mode would keep out. */
 bool ignored_modes_exposes(const struct core *core, unsigned mode);
-/* Logs the warning at once, unless the file has been logged before or a limit has been reached. */
+/* Logs the file at once, unless it has been logged before or a limit has been reached. */
 void ignored_modes_warn(struct core *core, const char *path, unsigned mode);
 
 /* These two functions record the mode, private or not, that a program has requested. */

@@ -472,8 +472,8 @@ def test_mount_without_the_option_preserves_metadata(bench, here, mount, zk):
 
 
 @pytest.mark.parametrize("how", ["create", "chmod"])
-def test_shared_mount_without_the_option_warns_once_for_each_file(bench, new_mount, how):
-    bench.expect_log("ignoring mode 0600 path=/[fg]: other users can still read it")
+def test_shared_mount_without_the_option_warns_once_and_logs_each_file(bench, new_mount, how):
+    bench.expect_log("ignoring mode 0600 path=/f: other users can still read it")
     mount = new_mount(options=["allow_other"])
     for name in "fg":
         create(mount / name, 0o600 if how == "create" else 0o644)

@@ -4,7 +4,7 @@ import os
 import shutil
 
 import pytest
-from harness.bench import ZKFS
+from harness.bench import ZKCLI, ZKFS
 from harness.mounts import Mount
 from harness.sasl import configure_kerberos, server_with_keytab, whoami
 from harness.servers import Host
@@ -143,7 +143,7 @@ def test_mount_with_a_read_only_ticket_cache(bench, realm, server):
         bench.run(["umount", volume])
 
 
-def test_another_ticket_cache_is_another_login(bench, realm, server):
+def test_another_ticket_cache_must_allow_the_open_writes(bench, realm, server):
     env = realm.log_in("alice")
     realm.log_in("bob")
     shutil.copy(realm.folder / "alice.cache", realm.folder / "copy.cache")
@@ -158,4 +158,18 @@ def test_another_ticket_cache_is_another_login(bench, realm, server):
         mount.take_over()
         log.write(b"2\n")
     assert mount.read("log") == b"1\n2\n"
+    mount.close()
+
+
+def test_renamed_ticket_cache_needs_no_access_that_the_mount_has_lost(bench, realm, server):
+    """k5start and each login give the same principal a new cache. The mount has not noticed the new ACL, and works with it."""
+    env = realm.log_in("alice")
+    shutil.copy(realm.folder / "alice.cache", realm.folder / "copy.cache")
+    mount = Mount(bench, f"localhost:{server.port}", options=["kerberos", f"kerberos_ccache={realm.folder}/alice.cache"], env=env)
+    mount.start().write("f", b"1")
+    with open(mount / "f", "rb", buffering=0) as file:
+        assert file.read() == b"1"
+        bench.run([ZKCLI, "-server", mount.hosts, "-o", "kerberos", "setAcl", "/f", "sasl:bob:cdrwa"], env=env)
+        mount.options = ["kerberos", f"kerberos_ccache={realm.folder}/copy.cache"]
+        mount.take_over()
     mount.close()

@@ -67,15 +67,16 @@ static void test_warnings_are_limited(void **state)
 {
     (void)state;
     warn_of_many("/queue/", "");
-    assert_int_equal(warnings, IGNORED_MODES_PER_DIR);
-    assert_non_null(strstr(last_logged[LOG_WARN], "path=/queue/4:"));
+    assert_non_null(strstr(last_logged[LOG_WARN], "path=/queue/0:"));
+    assert_non_null(strstr(last_logged[LOG_INFO], "path=/queue/4:"));
     warn_of_many("/dir", "/key");
-    assert_int_equal(warnings, IGNORED_MODES_PER_DAY);
-    assert_non_null(strstr(last_logged[LOG_WARN], "further files are not logged"));
+    assert_non_null(strstr(last_logged[LOG_INFO], "path=/dir14/key:"));
+    assert_non_null(strstr(last_logged[LOG_INFO], "further files are not logged"));
     now_ms += INT64_C(24) * 3600 * 1000;
     chmod_file(0600);
     wait_ms(IGNORED_MODES_SETTLE_MS);
-    assert_int_equal(warnings, IGNORED_MODES_PER_DAY + 1);
+    assert_non_null(strstr(last_logged[LOG_INFO], "path=/f:"));
+    assert_int_equal(warnings, 1);
 }
 
 int main(void)
