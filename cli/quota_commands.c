@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/shell_quote.h"
 #include "common/xalloc.h"
@@ -368,7 +369,9 @@ enum cli_status command_delquota(struct cli *cli, const struct command_args *arg
     free(dir);
     if (rc == ZNONODE) {
         printf("Quota does not exist for %s\n", path);
-        tell_of_chroot(&cli->client, path);
+        if (isatty(STDERR_FILENO)) { /* the command succeeds, so a script must stay silent */
+            tell_of_chroot(&cli->client, path);
+        }
         return CLI_OK;
     }
     return rc == ZOK ? CLI_OK : cli_refuse(cli, rc, path);

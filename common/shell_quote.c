@@ -14,6 +14,10 @@ char *shell_quote(const char *word)
     if (word[0] != '\0' && word[0] != '=' && word[strspn(word, plain)] == '\0') {
         return xstrdup(word);
     }
+    /* The shell of zkcli can read an apostrophe only in double quotes. */
+    if (strchr(word, '\'') && !strpbrk(word, "\"$`\\!")) {
+        return xasprintf("\"%s\"", word);
+    }
     struct buf out = BUF_EMPTY;
     buf_append_str(&out, "'");
     for (const char *at = word; *at; at++) {

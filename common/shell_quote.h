@@ -6,7 +6,7 @@
  * does no I/O). */
 
 /* Returns text that a POSIX shell reads as exactly this one word. A word without special characters
- * is returned unchanged, and any other word in single quotes. The caller frees the result. */
+ * is returned unchanged, and any other word in quotes. The caller frees the result. */
 char *shell_quote(const char *word) __attribute__((returns_nonnull));
 
 #endif

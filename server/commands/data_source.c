@@ -195,6 +195,13 @@ static bool has_file(const char *dir, const char *name)
     return exists;
 }
 
+/* A directory that an operator has put back keeps its replacedAt, and gets an expectedLog as soon
+ * as a server uses it. */
+static bool is_copy_of_replaced(const char *dir)
+{
+    return has_file(dir, "replacedAt") && !has_file(dir, "expectedLog");
+}
+
 /* Handles --log-dir for snapshots that a server has set aside. The option may name the server's
  * present log, which would lead from those snapshots to the present tree. In that case, the log
  * that was set aside beside it is used. If there is none, prints an error and returns false. */
@@ -215,8 +222,7 @@ static bool find_set_aside_log(struct replay_files *f)
         f->is_set_aside = true;
         find_replaced(live, live_logs, suffix, f);
         free(live_logs);
-    } else if (has_file(f->snapshot_dir, "replacedAt") ||
-               (live && has_prefix(suffix, "replaced-"))) {
+    } else if (is_copy_of_replaced(f->snapshot_dir) || (live && has_prefix(suffix, "replaced-"))) {
         ok = !has_file(f->log_dir, "logId"); /* only a log in use has that file */
     }
     if (!ok) {

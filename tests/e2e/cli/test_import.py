@@ -263,6 +263,16 @@ def test_quotas_are_named(zkcli, zk, server):
     assert named("export", "/copy") == []
 
 
+@pytest.mark.parametrize("path", ["/o'brien", "/it's here", "/a b"])
+def test_hint_about_a_quota_is_a_line_for_the_shell_of_zkcli(bench, zkcli, zk, server, path):
+    zk.create(path)
+    assert zkcli("setquota", "-n", "5", path)[0] == OK
+    hint = zkcli("export", path)[2].split("to set it again: ")[1]
+    assert zkcli("delquota", path)[0] == OK
+    bench.run([ZKCLI, "-server", server.hosts, "-e"], stdin=hint)
+    assert "count=5" in zkcli("listquota", path)[1]
+
+
 # ---- input ---------------------------------------------------------------------------------------
 
 

@@ -97,9 +97,13 @@ def test_quota_commands_through_a_chroot(bench, new_server):
     client = server.client()
     for path in ("/app/jobs", "/app/zookeeper/quota"):
         client.create(path, makepath=True)
-    for words, status in [("setquota -N 25 /jobs", 1), ("listquota /jobs", 1), ("delquota /jobs", 0)]:
-        done = bench.run([ZKCLI, "-server", f"{server.hosts}/app", *words.split()], check=False)
-        assert done.returncode == status and re.search("quotas .* chroot.* the path /app/jobs\n", done.stderr)
+    zkcli, advice = [ZKCLI, "-server", f"{server.hosts}/app"], "quotas .* chroot.* the path /app/jobs\n"
+    for words in "setquota -N 25 /jobs", "listquota /jobs":
+        done = bench.run([*zkcli, *words.split()], check=False)
+        assert done.returncode == 1 and re.search(advice, done.stderr)
+    assert bench.run([*zkcli, "delquota", "/jobs"]).stderr == "", "a clean-up job succeeds, and must stay silent"
+    terminal = Terminal(bench, [*zkcli, "delquota", "/jobs"])
+    assert terminal.end() == 0 and re.search(advice, terminal.shown)
     assert client.get_children("/app/zookeeper/quota") == []
 
 
@@ -158,7 +162,7 @@ def test_no_message_leads_a_new_disk_into_voting(bench, tool, new_ensemble):
 
     assert re.search("Only if the whole ensemble is new, or most members .* --force", advice())
     (member.data / "myid").unlink()
-    assert "`zkserver initialize --join --myid=N`" in tool("start-foreground", member.config, status=1).stderr
+    assert f"`zkserver initialize --join --myid=N {member.config}`" in tool("start-foreground", member.config, status=1).stderr
     shutil.rmtree(member.data)
     tool("initialize", "--join", "--myid=2", member.config)
     assert "--force" not in advice()

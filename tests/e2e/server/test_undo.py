@@ -173,6 +173,13 @@ def test_history_refuses_points_outside_it(bench, new_server):
     assert "create /a" in tool(bench, "history", "--since=" + bench.sh("date -d '1 minute ago'").strip(), "/a", server.config).stdout
 
 
+def test_export_reads_a_directory_that_was_set_aside_and_put_back(bench, new_server):
+    server = new_server("zkserver", dataLogDir=bench.path("txns")).start()
+    server.client().create("/a")
+    (server.data / "version-2/replacedAt").write_text("1")
+    assert '"/a"' in tool(bench, "export", "/", server.config).stdout
+
+
 def test_stop_ignores_a_pid_file_that_was_copied(bench, new_server):
     server = new_server("zkserver").start()
     copy = Server(bench, "zkserver", "copy")

@@ -93,6 +93,8 @@ static void test_shell_quote(void **state)
     assert_and_free(shell_quote(""), "''");
     assert_and_free(shell_quote("=ls"), "'=ls'");
     assert_and_free(shell_quote("[::1]:2181"), "'[::1]:2181'");
+    assert_and_free(shell_quote("/o'brien"), "\"/o'brien\"");
+    assert_and_free(shell_quote("it's!"), "'it'\\''s!'");
     assert_and_free(shell_quote("/app # it's $x"), "'/app # it'\\''s $x'");
 }
 
