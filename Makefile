@@ -69,7 +69,13 @@ BASE_LIBS   := -Wl,--as-needed -lssl -lcrypto -lsasl2 -lgssapi_krb5 -lkrb5 -lm -
 SERVER_LIBS := -lz -ldeflate -lsnappy -lmicrohttpd -ljansson -lpcre2-8 $(BASE_LIBS)
 CLI_LIBS    := -ledit -ljansson $(BASE_LIBS)
 MOUNT_LIBS   = $(shell $(PKG_CONFIG) --libs fuse3) -lsqlite3 $(BASE_LIBS)
-FUSE_CFLAGS  = $(shell $(PKG_CONFIG) --cflags fuse3)
+FUSE_CFLAGS  = $(call refuse_libfuse,$(old_libfuse))$(shell $(PKG_CONFIG) --cflags fuse3)
+
+# make expands these only when it compiles a file that uses libfuse. If pkg-config does not know the library, the compiler's
+# error and or_missing say what to install.
+old_libfuse    = $(shell { $(PKG_CONFIG) --atleast-version=3.14 fuse3 || $(PKG_CONFIG) --modversion fuse3; } 2>/dev/null)
+refuse_libfuse = $(if $(1),$(error cannot build with libfuse $(1): zkfs needs libfuse 3.14 or later, which the RPM and the \
+	binary tarball include (see docs/install.md)))
 
 # ---- build --------------------------------------------------------------------------------------
 # Each source directory becomes an archive. docs/dev/architecture.md describes them, and `make lint` checks their layering.
@@ -87,7 +93,7 @@ CTL_A       := $(call libs_of,$(call dirs_in,ctl) common)
 PROGRAMS    := $(B)/bin/zkserver $(B)/bin/zkcli $(B)/bin/zkfs $(B)/bin/zkfsctl $(B)/bin/zkfs-reload-nginx $(B)/bin/zkfs-reload-unit
 
 .PHONY: all
-all: libfuse-version $(PROGRAMS) ## build the programs into build/bin (default)
+all: $(PROGRAMS) ## build the programs into build/bin (default)
 ifeq ($(B),build/rel)
 all: $(PROGRAMS:$(B)/bin/%=build/bin/%)
 build/bin/%: build/rel/bin/%
@@ -124,15 +130,6 @@ endef
 $(foreach directory,$(SOURCE_DIRS),$(eval $(call archive_rule,$(directory))))
 
 include mk/libzookeeper.mk
-
-# Only zkfs needs libfuse, so the other programs can be built without it. If pkg-config does not know the library, the
-# compiler's error and or_missing say what to install.
-.PHONY: libfuse-version
-libfuse-version:
-	@! version=$$($(PKG_CONFIG) --modversion fuse3 2>/dev/null) || $(PKG_CONFIG) --atleast-version=3.14 fuse3 || { \
-		echo "cannot build with libfuse $$version: zkfs needs libfuse 3.14 or later, which the RPM and the binary" \
-			"tarball include (see docs/install.md)." >&2; exit 1; }
-$(call objs_of,$(wildcard $(addsuffix /*.c,$(call dirs_in,fusefs mountd)))): | libfuse-version
 
 $(B)/obj/%.o: %.c Makefile | build/version.h
 	@mkdir -p $(@D)

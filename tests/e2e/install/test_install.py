@@ -191,15 +191,24 @@ def test_a_build_says_which_package_is_missing(bench):
     assert "missing packages; as root: apt install libzookeeper-mt-dev\n" in done.stderr
 
 
-@pytest.mark.parametrize("goal", ["all", "obj/mountd/main.o"])
-def test_a_build_refuses_an_old_libfuse(bench, goal):
+def make_with_old_libfuse(bench, *words):
+    """Builds one object of the daemon with a compiler that does nothing."""
     bench.path("fuse3.pc").write_text("Name: fuse3\nDescription: as on RHEL 9\nVersion: 3.10.2\n")
-    target = goal if goal == "all" else bench.path(goal)
-    command = ["make", "-s", "-j1", "-C", REPO, "IS_INNER=yes", f"B={bench.folder}", "CC=false", target]
-    done = bench.run(command, env={"PKG_CONFIG_PATH": str(bench.folder)}, check=False)
-    said = [line for line in done.stderr.splitlines() if not line.startswith("make")]
-    assert done.returncode != 0 and len(said) == 1
-    assert said[0].startswith("cannot build with libfuse 3.10.2: zkfs needs libfuse 3.14 or later")
+    command = ["make", "-s", "-j1", "-C", REPO, "IS_INNER=yes", f"B={bench.folder}", "CC=true", *words, bench.path("obj/mountd/main.o")]
+    return bench.run(command, env={"PKG_CONFIG_PATH": str(bench.folder)}, check=False)
+
+
+def test_a_build_refuses_an_old_libfuse(bench):
+    done = make_with_old_libfuse(bench)
+    (said,) = done.stderr.splitlines()
+    assert done.returncode != 0 and "cannot build with libfuse 3.10.2: zkfs needs libfuse 3.14 or later" in said
+
+
+def test_an_old_libfuse_that_the_build_does_not_use_is_no_obstacle(bench):
+    """A newer libfuse can be named in FUSE_CFLAGS, or in a PKG_CONFIG_PATH that `sudo make install` no longer has."""
+    assert make_with_old_libfuse(bench, "FUSE_CFLAGS=-I/opt/fuse/include").returncode == 0
+    bench.path("obj/mountd/main.o").touch()
+    assert make_with_old_libfuse(bench).returncode == 0
 
 
 COMPLETE = """
