@@ -3,9 +3,11 @@ ARG DEBIAN=12
 FROM debian:${DEBIAN}-slim
 
 # The user has the number of the official image's, so that its volumes can be taken over. Its directories admit any --user.
+# Health checks need nc. Its low priority lets a derived image keep the nc that it installs.
 COPY build/deb/zkserver_*.deb build/deb/zkcli_*.deb /tmp/
 RUN apt-get update && \
     apt-get install -y --no-install-recommends libsasl2-modules netcat-openbsd /tmp/*.deb && \
+    update-alternatives --install /bin/nc nc /bin/nc.openbsd 1 --slave /bin/netcat netcat /bin/nc.openbsd && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     groupadd --gid 1000 zookeeper && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \

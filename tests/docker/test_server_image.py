@@ -126,6 +126,12 @@ def test_health_check(host, check):
     host.wait_until("docker inspect -f '{{.State.Health.Status}}' zk | grep -x healthy")
 
 
+def test_nc_of_a_derived_image_takes_precedence(host):
+    """The package netcat-traditional has the priority 10, and ncat has 40."""
+    install = "update-alternatives --quiet --install /bin/nc nc /bin/true 10"
+    assert host.sh(f"docker run --rm --user 0 {SERVER_IMAGE} sh -c '{install} && readlink -f /bin/nc'") == "/usr/bin/true"
+
+
 @pytest.mark.parametrize("volume", ["/data", "/datalog"])
 def test_remedy_for_a_directory_that_docker_has_created(host, volume):
     done = host.run(f"docker run --name zk -p 2181:2181 -v /srv/new{volume}:{volume} {VARIABLES} {SERVER_IMAGE}")
