@@ -81,8 +81,10 @@ static void explain(struct query *q, const struct probe_connection *c, const cha
     } else if (err == 0 && reply[0]) {
         fail(q, "the reply is not ZooKeeper's; is this the client port?");
     } else if (err == 0 || err == ECONNRESET) {
-        fail(q, q->plan.tls ? "the connection was closed; is this the secureClientPort?"
-                            : "the connection was closed; does this port need -o tls?");
+        fail(q, q->plan.tls ? "the connection was closed; is this the secureClientPort, and does "
+                              "maxClientCnxns allow one more?"
+                            : "the connection was closed; does this port need -o tls, or has this "
+                              "host reached maxClientCnxns?");
     } else {
         fail_with_errno(q, err);
     }

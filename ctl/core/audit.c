@@ -85,8 +85,8 @@ static void check_open_acl(const struct audit_input *in, struct findings *f)
 {
     if (is_writable(in) && !is_set(in, "embedded") && !has_fact(in, "acl")) {
         findings_add(f, AUDIT_OPEN_ACL,
-                     "add a login and acl=auth::cdrwa to the mount's options, or "
-                     "acl=world:anyone:cdrwa if new files are meant to be open",
+                     "add a login and acl=auth::cdrwa to the mount's options on every host, or "
+                     "acl=world:anyone:cdrwa if clients without that login must use new files",
                      "the mount has no acl=, so every client can read and change its new files");
     }
 }
@@ -111,7 +111,8 @@ static void check_ignored_modes(const struct audit_input *in, struct findings *f
         char *path = audit_fact(in->facts, "exposed_path");
         char *others = describe_others(count);
         findings_add(f, AUDIT_IGNORED_MODES,
-                     "add posix to the mount's options; on Apache's server, only together with ro",
+                     "add posix to the mount's options (on Apache's server, only with ro); stored "
+                     "modes then override gid= and umask=, so check the top directory's mode",
                      "%s is stored as private, but other users of this host can read it%s",
                      shown(path), others);
         free(others);
@@ -121,6 +122,18 @@ static void check_ignored_modes(const struct audit_input *in, struct findings *f
     }
 }
 
+/* A digest entry has the hash of a password, and users of zkCli.sh write the password itself into
+ * an entry of the scheme auth. */
+static bool may_contain_secret(const char *acl)
+{
+    for (const char *at = acl; (at = strstr(at, "auth:")) != NULL; at++) {
+        if (!has_prefix(at, "auth::")) {
+            return true;
+        }
+    }
+    return strstr(acl, "digest:") != NULL;
+}
+
 /* Returns the remedy for an open znode, with a command of zkcli. The caller frees it. */
 static char *describe_set_acl(const struct audit_input *in, const char *path)
 {
@@ -128,11 +141,15 @@ static char *describe_set_acl(const struct audit_input *in, const char *path)
     const char *chroot = hosts_chroot(hosts);
     char *whole = xasprintf("%s%s", chroot, chroot[0] && strcmp(path, "/") == 0 ? "" : path);
     char *acl = audit_fact(in->facts, "acl");
+    bool hides_acl = may_contain_secret(acl);
+    bool contains_zookeeper = strcmp(whole, "/") == 0; /* whose ACLs other clients rely on */
     char *quoted_path = shell_quote(whole);
-    char *quoted_acl = shell_quote(acl);
-    char *remedy = xasprintf("unless other applications need that access, run zkcli with the "
-                             "mount's login and `setAcl %s %s`; -R includes the subtree",
-                             quoted_path, quoted_acl);
+    char *quoted_acl = shell_quote(hides_acl ? "ACL" : acl);
+    char *remedy =
+        xasprintf("unless other applications need that access, run zkcli with the "
+                  "mount's login and `setAcl %s %s`%s%s",
+                  quoted_path, quoted_acl, hides_acl ? ", where ACL is the value of acl=" : "",
+                  contains_zookeeper ? "" : "; -R includes the subtree");
     free(quoted_acl);
     free(quoted_path);
     free(acl);
@@ -178,8 +195,8 @@ static void check_posix_on_apache(const struct audit_input *in, struct findings 
         const struct audit_server *s = &in->servers[i];
         if (has_version(s) && !strstr(s->reply, "-zkfs-")) {
             findings_add(f, AUDIT_POSIX_ON_APACHE,
-                         "remove posix from the mount's options, add ro, or replace the server "
-                         "with zkserver",
+                         "add ro to the mount's options, or replace the server with zkserver; you "
+                         "can also remove posix, but the mount then ignores private modes",
                          "%s is Apache's server, and the modes that this mount stores can keep it "
                          "from restarting",
                          s->address);

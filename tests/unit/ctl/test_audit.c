@@ -126,12 +126,30 @@ static void test_servers(void **state)
     expect_of_servers(silent, silent, "posix 1\ntls 1", 0, "not checked: posix-on-apache (zkfsctl");
 }
 
+static void test_remedies_do_no_harm(void **state)
+{
+    (void)state;
+    const struct audit_server apaches = { "b", AUDIT_CONNECTED, "", "Zookeeper version: 3.8.0" };
+    expect("exposed_count 1\nexposed_path /key", "stored modes then override gid= and umask=");
+    expect_of_servers(apaches, apaches, "posix 1", 1, "remedy: add ro");
+    expect_of_servers(apaches, apaches, "posix 1", 1, "ignores private modes");
+#define OPEN_ZNODE "open_count 1\nopen_path /a\n"
+    expect(OPEN_ZNODE "acl auth::cdrwa", "`setAcl /app/a auth::cdrwa`; -R includes");
+    expect(OPEN_ZNODE "acl auth:app:PASSWORD:cdrwa", "`setAcl /app/a ACL`");
+    expect(OPEN_ZNODE "acl auth::cdrwa,digest:reader:HASH:r", "`setAcl /app/a ACL`");
+    expect("open_count 1\nopen_path /\nhosts a,b\nacl auth::cdrwa", "`setAcl / auth::cdrwa`\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_events),     cmocka_unit_test(test_read_mode),
-        cmocka_unit_test(test_disk_cache), cmocka_unit_test(test_release),
-        cmocka_unit_test(test_one_server), cmocka_unit_test(test_servers),
+        cmocka_unit_test(test_events),
+        cmocka_unit_test(test_read_mode),
+        cmocka_unit_test(test_disk_cache),
+        cmocka_unit_test(test_release),
+        cmocka_unit_test(test_one_server),
+        cmocka_unit_test(test_servers),
+        cmocka_unit_test(test_remedies_do_no_harm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
