@@ -46,6 +46,11 @@ cp -a %{buildroot}/usr/share/doc/zkfs/licences/. %{buildroot}/usr/share/licenses
 rm -r %{buildroot}/etc
 
 %pre
+# Uninstalling a tarball removes the empty /etc/zkserver of a server that uses Apache's zoo.cfg. With that directory in place, the
+# package writes no default file, which would hide Apache's.
+if [ "$1" = 1 ] && getent passwd zkserver >/dev/null && [ -e /etc/zookeeper/conf/zoo.cfg ] && [ ! -e /var/lib/zkserver/version-2 ]; then
+    [ -e /etc/zkserver ] || install -d -m 775 -g zkserver /etc/zkserver
+fi
 getent group zkserver >/dev/null || groupadd --system zkserver
 getent passwd zkserver >/dev/null || useradd --system --gid zkserver --home-dir /var/lib/zkserver --no-create-home \
     --shell /sbin/nologin --comment "ZooKeeper server" zkserver || exit 1
@@ -58,8 +63,13 @@ if [ "$1" = 1 ] && [ -f $manifest ]; then
     done
     sed -i '\|^/usr/local/|!d' $manifest
 fi
-# A tarball with the prefix /usr must not remove the configuration either.
-[ ! -f /usr/lib/zkfs/manifest ] || sed -i '\|^/etc/|d' /usr/lib/zkfs/manifest
+# The package replaces a tarball with the prefix /usr, whose uninstaller must then remove nothing. Without a manifest, make uninstall
+# would remove a fixed list of files.
+[ ! -f /usr/lib/zkfs/manifest ] || : >/usr/lib/zkfs/manifest
+# These paths are links in the package. A directory remains there if the administrator had added a file to a tarball's manual.
+for manual in /usr/share/doc/zkserver /usr/share/doc/zkcli; do
+    [ -L $manual ] || [ ! -d $manual ] || mv -T $manual $manual.rpmmoved
+done
 
 %post
 is_missing() { [ ! -e "$1" ] && [ ! -L "$1" ]; }
