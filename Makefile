@@ -76,6 +76,7 @@ FUSE_CFLAGS  = $(call refuse_libfuse,$(old_libfuse))$(shell $(PKG_CONFIG) --cfla
 old_libfuse    = $(shell { $(PKG_CONFIG) --atleast-version=3.14 fuse3 || $(PKG_CONFIG) --modversion fuse3; } 2>/dev/null)
 refuse_libfuse = $(if $(1),$(error cannot build with libfuse $(1): zkfs needs libfuse 3.14 or later, which the RPM and the \
 	binary tarball include (see docs/install.md)))
+unexport FUSE_CFLAGS
 
 # ---- build --------------------------------------------------------------------------------------
 # Each source directory becomes an archive. docs/dev/architecture.md describes them, and `make lint` checks their layering.

@@ -14,7 +14,7 @@ char *shell_quote(const char *word)
     if (word[0] != '\0' && word[0] != '=' && word[strspn(word, plain)] == '\0') {
         return xstrdup(word);
     }
-    /* The shell of zkcli can read an apostrophe only in double quotes. */
+    /* The shell of zkcli knows no backslash, but reads double quotes as a POSIX shell does. */
     if (strchr(word, '\'') && !strpbrk(word, "\"$`\\!")) {
         return xasprintf("\"%s\"", word);
     }

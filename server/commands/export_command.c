@@ -248,8 +248,7 @@ static void note_versions(struct export_run *e)
     if (e->changed_count > 0) {
         history_tool_note(&e->tool,
                           "the export does not keep the version of %" PRId64
-                          " changed znode%s; Kafka and Solr rely on versions, so stop them before "
-                          "you import",
+                          " changed znode%s; Kafka and Solr rely on versions",
                           e->changed_count, e->changed_count == 1 ? "" : "s");
     }
 }

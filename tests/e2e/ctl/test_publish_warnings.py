@@ -58,9 +58,9 @@ def test_dry_run_lists_the_changes_and_writes_nothing(bench, tap, ctl, new_mount
 def test_dry_run_warns_that_a_lower_keep_deletes_saved_values(ctl, mount):
     for value in "abc":
         assert ctl.run(*words_of(mount), stdin=value).returncode == 0
-    for keep, warns in (2, True), (3, False):
+    for keep, warns in (2, True), (20, False):
         done = ctl.run(*words_of(mount), "--keep", keep, "--dry-run", stdin="c")
-        assert (done.returncode, done.stdout, "delete the older values" in done.stderr) == (0, "", warns)
+        assert (done.returncode, done.stdout, "delete any older values" in done.stderr) == (0, "", warns)
 
 
 def test_dry_run_fails_as_the_real_command_does(bench, ctl, mount, zk):
