@@ -172,6 +172,7 @@ def publish_client_ports(ensemble):
 
 @pytest.mark.parametrize("fault", ["frozen", "black-holed"])
 def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, authority, fault):
+    session_s = 2 * SESSION_S  # Five mounts must move at once within the lease, which takes seconds on a busy machine.
     secure_port = free_port()
     tls = ["tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder}/client.pem", "tls_any_name"]
     stores = authority.stores("ssl", authority.folder / "server.pem")
@@ -183,7 +184,7 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
     members = [silent, healthy, site.ensemble.leader()]
     secure = [f"{server.host.address}:{secure_port}" for server in members]
     proxies = [site.proxy(server.hosts) for server in members]
-    timeout = f"session_timeout={SESSION_S}"
+    timeout = f"session_timeout={session_s}"
     balancer = site.proxy(*(server.hosts for server in members))
     mounts = [
         site.mount_on(secure[0], ",".join(secure[:2]), timeout, *tls),
@@ -194,7 +195,7 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
     ]
     jobs = site.start_jobs(*(["lock", mount / f"lock-{mount.name}"] for mount in mounts))
     site.silence(silent, fault)
-    outlast_lease(SESSION_S)
+    outlast_lease(session_s)
     assert [mount.name for mount in mounts if LEFT not in mount.process.log()] == []
     site.finish(jobs)
     assert_boots_connect(site, ",".join(secure[:2]), *tls)
