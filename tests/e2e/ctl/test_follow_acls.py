@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl follow with a directory whose ACLs or files it cannot read."""
+import os
 import signal
 
 import pytest
@@ -39,7 +40,9 @@ def test_outage_does_not_make_the_installed_copy_private(bench, tap, ctl, new_mo
     assert len(ctl.lines("reloads")) == 2
 
 
-def test_acls_are_read_several_at_a_time_and_for_private_files_too(bench, tap, ctl, new_mount, zk):
+def test_acls_are_read_without_threads_and_for_private_files_too(bench, tap, ctl, new_mount, zk):
+    """A follower may share a limit on tasks with its service, or run under a seccomp filter that forbids threads."""
+
     def asked():
         return {path for kind, path in tap.asked if kind == rawzk.GET_ACL and path.startswith("/conf")}
 
@@ -52,8 +55,8 @@ def test_acls_are_read_several_at_a_time_and_for_private_files_too(bench, tap, c
     tap.forget()
     tap.hold()
     follower.popen.send_signal(signal.SIGHUP)
-    wait_for("several requests are in flight", lambda: len(asked()) >= 4)
-    assert len(asked()) == 4, "more threads could use up a limit on tasks that the follower shares with its service"
+    wait_for("a request is in flight", asked)
+    assert os.listdir(f"/proc/{follower.pid}/task") == [str(follower.pid)]
     tap.release()
     wait_for("every ACL has been read", lambda: len(asked()) == 41)
 
