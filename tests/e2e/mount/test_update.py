@@ -171,6 +171,13 @@ def test_deep_paths_are_refused_before_their_znodes_are_read(bench, tap, new_mou
     mount = new_mount(hosts=tap.hosts)
     fails_with(errno.EFBIG, apply, mount.path, *(f"check any {n}/{'d/' * 2000}f" for n in range(6)))
     assert (rawzk.GET_ACL, "/0") not in tap.asked
+    wait_for("the cause", lambda: "paths are too deep" in mount.process.log())
+
+
+def test_low_max_data_does_not_lower_the_limit_on_deep_paths(new_mount, zk):
+    path = "/".join(["directory"] * 100)
+    zk.create(f"/{path}", b"1", makepath=True)
+    apply(new_mount(options=["max_data=2000"]).path, f"check any {path}")
 
 
 def test_file_that_had_a_stray_child_can_be_set_and_replaced(mount, zk):
