@@ -3,11 +3,11 @@ ARG DEBIAN=12
 FROM debian:${DEBIAN}-slim
 
 # The user has the number of the official image's, so that its volumes can be taken over. Its directories admit any --user.
-# Health checks need nc. Its low priority lets a derived image keep the nc that it installs.
+# Health checks need nc. It comes last in PATH, so that a derived image or a script can still install its own as /usr/bin/nc.
 COPY build/deb/zkserver_*.deb build/deb/zkcli_*.deb /tmp/
 RUN apt-get update && \
     apt-get install -y --no-install-recommends libsasl2-modules netcat-openbsd /tmp/*.deb && \
-    update-alternatives --install /bin/nc nc /bin/nc.openbsd 1 --slave /bin/netcat netcat /bin/nc.openbsd && \
+    install -D /bin/nc.openbsd /opt/netcat/nc && cp /usr/share/doc/netcat-openbsd/copyright /opt/netcat && dpkg -P netcat-openbsd && \
     rm -rf /tmp/*.deb /var/lib/apt/lists/* && \
     groupadd --gid 1000 zookeeper && \
     useradd --uid 1000 --gid zookeeper --home-dir /data --no-create-home zookeeper && \
@@ -16,7 +16,7 @@ RUN apt-get update && \
     ln -s zkcli /usr/bin/zkCli.sh
 COPY containers/zkserver-entrypoint /usr/bin/
 
-ENV ZOO_DATA_LOG_DIR=/datalog ZOOCFGDIR=/conf
+ENV ZOO_DATA_LOG_DIR=/datalog ZOOCFGDIR=/conf PATH=$PATH:/opt/netcat
 USER 1000:1000
 VOLUME /data /datalog
 EXPOSE 2181 2888 3888 8080

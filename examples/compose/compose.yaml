@@ -56,7 +56,7 @@ services:
     # With rshared, the mount appears on the host, and in each container that has the volume /srv/zkfs:/zk:rslave.
     volumes: ["/srv/zkfs:/zk:rshared"]
     healthcheck:
-      test: [CMD, test, -d, /zk/tree/zookeeper]
+      test: [CMD, zkfsctl, status, /zk/tree]
       interval: 5s
       start_period: 60s
 

@@ -126,10 +126,9 @@ def test_health_check(host, check):
     host.wait_until("docker inspect -f '{{.State.Health.Status}}' zk | grep -x healthy")
 
 
-def test_nc_of_a_derived_image_takes_precedence(host):
-    """The package netcat-traditional has the priority 10, and ncat has 40."""
-    install = "update-alternatives --quiet --install /bin/nc nc /bin/true 10"
-    assert host.sh(f"docker run --rm --user 0 {SERVER_IMAGE} sh -c '{install} && readlink -f /bin/nc'") == "/usr/bin/true"
+def test_a_script_can_install_its_own_nc(host):
+    script = "ln -s true /usr/bin/nc && readlink -f $(command -v nc)"
+    assert host.sh(f"docker run --rm --user 0 {SERVER_IMAGE} sh -c '{script}'") == "/usr/bin/true"
 
 
 @pytest.mark.parametrize("volume", ["/data", "/datalog"])
