@@ -46,12 +46,12 @@ cp -a %{buildroot}/usr/share/doc/zkfs/licences/. %{buildroot}/usr/share/licenses
 rm -r %{buildroot}/etc
 
 %pre
+getent group zkserver >/dev/null || groupadd --system zkserver
 # Uninstalling a tarball removes the empty /etc/zkserver of a server that uses Apache's zoo.cfg. With that directory in place, the
 # package writes no default file, which would hide Apache's.
 if [ "$1" = 1 ] && getent passwd zkserver >/dev/null && [ -e /etc/zookeeper/conf/zoo.cfg ] && [ ! -e /var/lib/zkserver/version-2 ]; then
     [ -e /etc/zkserver ] || install -d -m 775 -g zkserver /etc/zkserver
 fi
-getent group zkserver >/dev/null || groupadd --system zkserver
 getent passwd zkserver >/dev/null || useradd --system --gid zkserver --home-dir /var/lib/zkserver --no-create-home \
     --shell /sbin/nologin --comment "ZooKeeper server" zkserver || exit 1
 # The package takes over what an installed tarball has put outside /usr/local, so that uninstalling the tarball leaves it.
@@ -68,7 +68,7 @@ fi
 [ ! -f /usr/lib/zkfs/manifest ] || : >/usr/lib/zkfs/manifest
 # These paths are links in the package. A directory remains there if the administrator had added a file to a tarball's manual.
 for manual in /usr/share/doc/zkserver /usr/share/doc/zkcli; do
-    [ -L $manual ] || [ ! -d $manual ] || mv -T $manual $manual.rpmmoved
+    [ -L $manual ] || [ ! -d $manual ] || mv -T --backup=numbered $manual $manual.rpmmoved
 done
 
 %post
