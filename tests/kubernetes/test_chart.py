@@ -77,9 +77,8 @@ def test_template_has_no_hook():
 
 
 def test_a_test_plays_each_section_of_the_guide():
-    sources = "".join(file.read_text() for file in HERE.glob("*.py"))
-    for heading, blocks in read_guide().items():
-        assert not blocks or f'"{heading}"' in sources or "docker build" in blocks[0]  # which `prepare` plays
+    sources = "".join(file.read_text() for folder in (HERE, REPO / "tests/docker") for file in folder.glob("*.py"))
+    assert [heading for heading, blocks in read_guide().items() if blocks and f'"{heading}"' not in sources] == []
 
 
 @pytest.mark.parametrize(
