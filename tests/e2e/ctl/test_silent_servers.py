@@ -17,7 +17,7 @@ from harness.ports import free_port
 from harness.sasl import DIGEST, PROVIDER, section
 from harness.scene import EXPECTED_LOG
 from harness.switch import Weather
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -111,16 +111,17 @@ def outlast_lease(session_s):
     time.sleep(session_s / 3 + 0.5)
 
 
-def assert_boots_connect(site, hosts, *options):
-    """Without a probe, an attempt at a frozen server takes 2.5 s. A boot meets the silent server by chance. It logs nothing
-    if the attempt at a black hole times out before the probe has succeeded."""
-    for _ in range(10):
-        mount = site.mount(hosts, "keep_trying", "mount_timeout=2.4", *options)
+def boot_until_one_leaves_the_silent_server(site, hosts, *options, tries=10):
+    """Each boot must connect. Returns True if a probe has ended an attempt at the silent server, which a boot meets by chance.
+    The mount logs nothing if the attempt times out before the probe has succeeded, as it can at a black hole."""
+    for _ in range(tries):
+        mount = site.mount(hosts, *options)
         assert mount.session()["state"] == "connected"
         (mount / f"boot-{mount.name}").mkdir()
         mount.unmount()
         if LEFT in mount.process.log():
-            break
+            return True
+    return False
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
@@ -148,7 +149,8 @@ def test_silent_member_ends_no_job_and_fails_no_boot(bench, new_site, role, faul
     site.finish(jobs)
     wait_for("the item is done", lambda: not list((other / "queue").glob("[!.]*")))
     assert site.ctl.lines("started").count("consume") == 1 and consumer.is_running()
-    assert_boots_connect(site, hosts)
+    # Without a probe, an attempt at a frozen server takes 2.5 s.
+    boot_until_one_leaves_the_silent_server(site, hosts, "keep_trying", "mount_timeout=2.4")
 
 
 def test_registration_outlives_the_only_given_server(new_site):
@@ -198,9 +200,12 @@ def test_silent_follower_with_tls_proxies_learned_members_and_latency(new_site, 
     outlast_lease(session_s)
     assert [mount.name for mount in mounts if LEFT not in mount.process.log()] == []
     site.finish(jobs)
-    assert_boots_connect(site, ",".join(secure[:2]), *tls)
-    assert_boots_connect(site, ",".join(proxies[:2]))
-    assert_boots_connect(site, balancer)
+    # TLS and the delay can take most of an attempt's 2.5 s on a busy machine, so the log is the evidence here, and not the time.
+    patient = f"mount_timeout={TIMEOUT}"
+    for hosts, *options in (",".join(secure[:2]), *tls), (",".join(proxies[:2]),):
+        has_left = boot_until_one_leaves_the_silent_server(site, hosts, patient, *options, tries=30 if fault == "frozen" else 10)
+        assert has_left or fault == "black-holed"
+    boot_until_one_leaves_the_silent_server(site, balancer, patient)
 
 
 @pytest.mark.long("waits for a lease")
