@@ -18,6 +18,7 @@ static const char *const level_names[] = { "ERROR", "WARN", "INFO", "DEBUG", "TR
 static atomic_int log_level = LOG_INFO;
 static atomic_bool is_syslog;
 static atomic_bool is_journal;
+static __thread void (*own_relay)(void (*print)(void *arg), void *arg);
 
 void log_set_level(enum log_level level)
 {
@@ -66,6 +67,39 @@ int log_is_enabled(enum log_level level)
     return (int)level <= atomic_load_explicit(&log_level, memory_order_relaxed);
 }
 
+void log_set_relay(void (*relay)(void (*print)(void *arg), void *arg))
+{
+    own_relay = relay;
+}
+
+void log_relay(void (*print)(void *arg), void *arg)
+{
+    if (own_relay) {
+        own_relay(print, arg);
+    } else {
+        print(arg);
+    }
+}
+
+struct log_line {
+    bool to_syslog;
+    enum log_level level;
+    const char *text; /* ends with a NUL for syslog, and otherwise with a line end */
+    size_t len;
+};
+
+static void print_line(void *arg)
+{
+    const struct log_line *line = arg;
+    if (line->to_syslog) {
+        log_syslog_write(line->level, line->text);
+    } else {
+        /* One write per line, so that lines of several threads do not mix. */
+        ssize_t ignored = write(STDERR_FILENO, line->text, line->len);
+        (void)ignored;
+    }
+}
+
 void log_write(enum log_level level, const char *module, const char *fmt, ...)
 {
     if (!log_is_enabled(level)) {
@@ -87,13 +121,11 @@ void log_write(enum log_level level, const char *module, const char *fmt, ...)
     }
     if (atomic_load_explicit(&is_syslog, memory_order_relaxed)) {
         line[len] = '\0';
-        log_syslog_write(level, line + text);
+        log_relay(print_line, &(struct log_line){ true, level, line + text, len - text });
         return;
     }
     line[len++] = '\n';
-    /* One write per line, so that lines of several threads do not mix. */
-    ssize_t ignored = write(STDERR_FILENO, line, len);
-    (void)ignored;
+    log_relay(print_line, &(struct log_line){ false, level, line, len });
 }
 
 void log_write_long(enum log_level level, const char *module, const char *text, size_t len)
@@ -111,11 +143,7 @@ void log_write_long(enum log_level level, const char *module, const char *text, 
     buf_printf(&line, "%s ", module);
     buf_append(&line, text, len);
     buf_append(&line, to_syslog ? "" : "\n", 1);
-    if (to_syslog) {
-        log_syslog_write(level, (const char *)line.data);
-    } else {
-        ssize_t ignored = write(STDERR_FILENO, line.data, line.len);
-        (void)ignored;
-    }
+    log_relay(print_line,
+              &(struct log_line){ to_syslog, level, (const char *)line.data, line.len });
     buf_fini(&line);
 }

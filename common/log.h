@@ -19,6 +19,11 @@ void log_to_syslog(const char *ident);
 /* Looks whether stderr leads to systemd's journal, which is then told the priority of each line. For the start, and for
  * whenever stderr has changed. True: it does. */
 bool log_find_journal(void);
+/* For a thread that has its own descriptor table, and so cannot reach the log. `relay` must call
+ * print(arg) on a thread that can, and wait for it. This applies to the calling thread only. */
+void log_set_relay(void (*relay)(void (*print)(void *arg), void *arg));
+/* Calls print(arg), through the calling thread's relay if it has one. */
+void log_relay(void (*print)(void *arg), void *arg);
 /* What a line that is not written here begins with: "<3>" for the journal, else "". */
 const char *log_priority(enum log_level level);
 /* "error", "warn", "info", "debug", "trace"; -1 for any other name. */

@@ -254,10 +254,6 @@ struct action {
         const char *module;
         fuse_req_t begun;
     };
-    /* Only a notification can have this function. The I/O layer calls it under the mount's lock
-     * just before it sends the notification, and skips the notification if it returns true. Any
-     * thread may make that call, so `arg` must stay valid until the action has been executed. */
-    bool (*is_obsolete)(const struct action *m);
     void (*done)(struct core *core, const struct action *m, int err); /* private to the core */
     void *arg;
 };

@@ -17,11 +17,12 @@
 struct courier {
     enum { COURIER_NONE, COURIER_RUNNING, COURIER_UNAVAILABLE } state;
     pthread_t thread;
+    int clone_fd;
     sem_t asked;
     sem_t done;
     /* The two threads take turns with these fields, by means of the semaphores. */
-    const struct courier_job *job; /* NULL tells the courier to exit */
-    int result;                    /* of the courier's start: 0 or -errno */
+    void (*job)(void *arg); /* NULL tells the courier to exit */
+    void *arg;
 };
 
 static __thread struct courier mine;
@@ -32,89 +33,142 @@ static void await(sem_t *sem)
     }
 }
 
-/* Gives the calling thread its own descriptor table, in which a clone replaces the device. Returns
- * 0 or -errno. The system calls are made directly, because ThreadSanitizer assumes one table for
- * all threads, and would report races with the daemon's descriptors of the same numbers. */
-static int isolate(const struct courier_job *job)
+static void ask(struct courier *c, void (*job)(void *arg), void *arg)
 {
-    uint32_t device = (uint32_t)job->device_fd;
-    uint32_t first = job->keeps_streams ? STDERR_FILENO + 1 : 0;
-    if (close_range(device + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0 ||
-        (first < device && close_range(first, device - 1, 0) != 0)) {
-        return -errno;
-    }
-    long fd = syscall(SYS_openat, AT_FDCWD, "/dev/fuse", O_WRONLY | O_CLOEXEC);
-    if (fd < 0 || syscall(SYS_ioctl, fd, FUSE_DEV_IOC_CLONE, &device) != 0 ||
-        syscall(SYS_dup3, fd, job->device_fd, O_CLOEXEC) < 0) {
-        return -errno;
-    }
+    c->job = job;
+    c->arg = arg;
+    sem_post(&c->asked);
+}
+
+static void dismiss(struct courier *c)
+{
+    ask(c, NULL, NULL);
+    pthread_join(c->thread, NULL);
+}
+
+/* ---- descriptors ----------------------------------------------------------------------------- */
+
+/* These functions make their system calls directly, because ThreadSanitizer assumes one table for
+ * all threads, and would report races with the daemon's descriptors of the same numbers. */
+
+static void close_fd(int fd)
+{
     syscall(SYS_close, fd);
+}
+
+/* Returns a descriptor or -errno. */
+static int clone_device(int device_fd)
+{
+    uint32_t device = (uint32_t)device_fd;
+    int fd = (int)syscall(SYS_openat, AT_FDCWD, "/dev/fuse", O_WRONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return -errno;
+    }
+    if (syscall(SYS_ioctl, fd, FUSE_DEV_IOC_CLONE, &device) != 0) {
+        int err = -errno;
+        close_fd(fd);
+        return err;
+    }
+    return fd;
+}
+
+static int larger(int a, int b)
+{
+    return a > b ? a : b;
+}
+
+/* Gives the calling thread its own descriptor table, in which the clone replaces the device.
+ * Returns 0, or -errno if the thread still shares the daemon's table. */
+static int isolate(const struct courier_setup *setup, int clone_fd)
+{
+    int last = larger(clone_fd, larger(setup->device_fd, setup->journal_fd));
+    if (close_range((unsigned)last + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0) {
+        return -errno;
+    }
+    /* If this fails, the thread keeps the original, which serves notifications equally well. */
+    syscall(SYS_dup3, clone_fd, setup->device_fd, O_CLOEXEC);
+    for (int fd = setup->keeps_streams ? STDERR_FILENO + 1 : 0; fd <= last; fd++) {
+        if (fd != setup->device_fd && fd != setup->journal_fd) {
+            close_fd(fd);
+        }
+    }
     return 0;
 }
 
+/* ---- the two threads ------------------------------------------------------------------------- */
+
+/* The first signal on `asked` says that the daemon's table no longer needs the clone. The notifier
+ * does not wait for an answer to it, because that would delay its first notification. */
 static void *courier_main(void *arg)
 {
     struct courier *c = arg;
-    int device_fd = c->job->device_fd;
     pthread_setname_np(pthread_self(), "zkfs-courier");
-    int err = c->result = isolate(c->job);
-    sem_post(&c->done);
-    if (err != 0) {
-        return NULL;
-    }
+    await(&c->asked);
+    close_fd(c->clone_fd);
     for (await(&c->asked); c->job; await(&c->asked)) {
-        c->job->send(c->job->arg);
+        c->job(c->arg);
         sem_post(&c->done);
     }
-    /* pthread_join can return before the kernel has closed the descriptors of a thread. */
-    syscall(SYS_close, device_fd);
     return NULL;
 }
 
-/* Returns 0 or -errno. */
-static int start(struct courier *c)
+/* Returns 0 or -errno. The isolation comes last, because it cannot be undone. */
+static int start(struct courier *c, const struct courier_setup *setup)
 {
+    c->clone_fd = clone_device(setup->device_fd);
+    if (c->clone_fd < 0) {
+        return c->clone_fd;
+    }
     sem_init(&c->asked, 0, 0);
     sem_init(&c->done, 0, 0);
-    int err = pthread_create(&c->thread, NULL, courier_main, c);
-    if (err != 0) {
-        return -err;
+    int err = -pthread_create(&c->thread, NULL, courier_main, c);
+    if (err) {
+        close_fd(c->clone_fd);
+        return err;
     }
-    await(&c->done);
-    if (c->result != 0) {
-        pthread_join(c->thread, NULL);
+    err = isolate(setup, c->clone_fd);
+    sem_post(&c->asked);
+    if (err) {
+        dismiss(c);
     }
-    return c->result;
+    return err;
 }
 
-void courier_run(const struct courier_job *job)
+void courier_start(const struct courier_setup *setup)
 {
-    mine.job = job;
-    if (mine.state == COURIER_NONE) {
-        int err = start(&mine);
-        mine.state = err == 0 ? COURIER_RUNNING : COURIER_UNAVAILABLE;
-        if (err != 0) {
-            /* This is no warning, because a sandbox may forbid the clone in a correct set-up. */
-            log_info("notify",
-                     "cannot clone /dev/fuse: %s; programs can hang if this daemon and its guard "
-                     "are killed together",
-                     strerror(-err));
-        }
+    if (mine.state != COURIER_NONE) {
+        return;
     }
+    int err = start(&mine, setup);
+    if (err == 0) {
+        mine.state = COURIER_RUNNING;
+        log_set_relay(courier_run);
+        return;
+    }
+    mine.state = COURIER_UNAVAILABLE;
+    /* This is no warning, because a sandbox may forbid the clone in a correct set-up. */
+    log_info("notify",
+             "cannot clone /dev/fuse: %s; programs can hang if this daemon and its guard "
+             "are killed together",
+             strerror(-err));
+}
+
+void courier_run(void (*job)(void *arg), void *arg)
+{
     if (mine.state == COURIER_RUNNING) {
-        sem_post(&mine.asked);
+        ask(&mine, job, arg);
         await(&mine.done);
     } else {
-        job->send(job->arg);
+        job(arg);
     }
-    mine.job = NULL;
 }
 
 void courier_stop(void)
 {
     if (mine.state == COURIER_RUNNING) {
-        sem_post(&mine.asked);
-        pthread_join(mine.thread, NULL);
+        dismiss(&mine);
+        /* pthread_join can return before the kernel has closed the descriptors of a thread. */
+        close_range(0, ~0U, 0);
     }
-    mine.state = COURIER_NONE;
+    mine.state = COURIER_UNAVAILABLE;
 }

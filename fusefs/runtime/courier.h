@@ -3,33 +3,38 @@
 #define FUSEFS_RUNTIME_COURIER_H
 
 /*
- * Sends the kernel notifications that can block, so that they cannot keep a killed daemon's mount
- * from ending.
+ * Prevents a blocked kernel notification from keeping a killed daemon's mount alive.
  *
  * A notification can wait in the kernel for a lock that a program holds until its FUSE request is
  * answered, and SIGKILL does not end that wait. The kernel fails a request when the descriptor that
  * it was read from is closed, so the waiting thread must not hold that descriptor. Each notifier
- * thread therefore has a courier: a thread with its own descriptor table, which contains only a
- * clone of /dev/fuse. The clone has the number of the original, so libfuse writes to it.
+ * thread therefore moves to its own descriptor table, which contains only the journal and a clone of
+ * /dev/fuse. The clone has the number of the original, so libfuse writes to it.
+ *
+ * The notifier's courier is a thread that stays in the daemon's table, and does whatever needs
+ * another descriptor. The notifications themselves never wait for a thread switch, because programs
+ * see stale names and sizes until they have been sent.
  */
 #include <stdbool.h>
 
-struct courier_job {
+/* The descriptors that the notifier keeps. */
+struct courier_setup {
     int device_fd;
-    /* The courier also keeps the standard streams open, for libfuse's trace. The first job of a
-     * courier decides this. */
-    bool keeps_streams;
-    /* Sends the notifications. It must not log, because it has no descriptor other than those
-     * above. */
-    void (*send)(void *arg);
-    void *arg;
+    int journal_fd;     /* -1 if there is none */
+    bool keeps_streams; /* the standard streams, for libfuse's trace */
 };
 
-/* Runs the job on the calling thread's courier, and waits for it. The first call starts the
- * courier. If the system does not allow one, the calling thread runs its jobs itself. */
-void courier_run(const struct courier_job *job);
+/* Starts a courier for the calling thread, and moves that thread to its own descriptor table. From
+ * then on, the courier also writes the thread's log lines. If the system does not allow this, the
+ * thread stays in the daemon's table. Only a thread's first call has an effect. */
+void courier_start(const struct courier_setup *setup);
 
-/* Ends the calling thread's courier, if it has one, and closes the clone. */
+/* Calls the function with the daemon's descriptors, and waits until it has returned. A thread that
+ * has no courier calls the function itself. */
+void courier_run(void (*job)(void *arg), void *arg);
+
+/* Ends the calling thread's courier, if it has one, and closes the thread's own descriptors. The
+ * thread must then exit. */
 void courier_stop(void);
 
 #endif

@@ -120,9 +120,10 @@ void kernel_listen(fuse_req_t req, uint64_t id);
 /* Sends the FUSE reply that the action describes, or ends its poll. Returns 0 or -errno. Defined in
  * kernel.c. */
 int kernel_carry_out(struct fusefs *fs, const struct action *m);
-/* Carries out the leading actions that update or invalidate the kernel's caches, and returns their
- * number, which is 0 if the first action is of another kind. Defined in kernel.c. */
-size_t kernel_notify(struct fusefs *fs, const struct action *actions, size_t count);
+/* Sends a notification that updates or invalidates the kernel's caches, and returns 0 or -errno.
+ * Before the file system is mounted, the kernel has cached nothing, and this returns -ENOENT. Only
+ * a notifier thread may send another kind than ACTION_INVAL_ATTR. Defined in kernel.c. */
+int kernel_notify(struct fusefs *fs, const struct action *m);
 
 /* Returns the callbacks through which the ZooKeeper client, zkc, passes its events to the mount.
  * Defined in ensemble.c. */

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "common/assert.h"
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/list.h"
@@ -10,6 +11,7 @@
 #include "fusefs/cache/disk_cache.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/events/event_helper.h"
+#include "fusefs/runtime/courier.h"
 #include "fusefs/runtime/serve.h"
 #include "fusefs/runtime/runtime.h"
 #include "client/zkc/zkc.h"
@@ -30,8 +32,8 @@ static void note_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* Executes one action of the core. Returns 0 or -errno. */
-static int carry_out(struct fusefs *fs, struct action *m)
+/* Executes an action that may need any of the daemon's descriptors. Returns 0 or -errno. */
+static int do_errand(struct fusefs *fs, struct action *m)
 {
     switch (m->kind) {
     case ACTION_ZK_SEND:
@@ -58,11 +60,42 @@ static int carry_out(struct fusefs *fs, struct action *m)
     case ACTION_DRAINED:
         note_settled(fs);
         return 0;
+    default:
+        return kernel_carry_out(fs, m);
+    }
+}
+
+struct errand {
+    struct fusefs *fs;
+    struct action *action;
+    int err;
+};
+
+static void run_errand(void *arg)
+{
+    struct errand *e = arg;
+    e->err = do_errand(e->fs, e->action);
+}
+
+/* Executes one action of the core. Returns 0 or -errno. */
+static int carry_out(struct fusefs *fs, struct action *m, bool is_notifier)
+{
+    struct errand errand = { fs, m, 0 };
+    switch (m->kind) {
     case ACTION_BEGUN:
     case ACTION_NOTHING:
         return 0;
+    case ACTION_INVAL_ATTR:
+        return kernel_notify(fs, m);
+    case ACTION_INVAL_PAGES:
+    case ACTION_STORE_BYTE:
+    case ACTION_INVAL_ENTRY:
+    case ACTION_DELETE_ENTRY:
+        zk_assert(is_notifier);
+        return kernel_notify(fs, m);
     default:
-        return kernel_carry_out(fs, m);
+        courier_run(run_errand, &errand);
+        return errand.err;
     }
 }
 
@@ -80,7 +113,7 @@ static bool is_reported(struct fusefs *fs, const struct action *m, int err, uint
 
 /* Calls mount_step under the mount's lock, and returns the sequence number of that call. The time
  * and the session state are read under the lock too, so that a later call never sees older values
- * than an earlier call. */
+ * than an earlier call. This function may use no descriptor but the journal's (courier.h). */
 static uint64_t take_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier,
                           struct mount_actions *actions)
 {
@@ -115,12 +148,8 @@ static void run_step(struct fusefs *fs, struct mount_event *ev, bool is_notifier
     uint64_t step = take_step(fs, ev, is_notifier, &actions);
     serve_allow_next(fs);
     for (size_t i = 0; i < actions.count; i++) {
-        i += kernel_notify(fs, &actions.all[i], actions.count - i);
-        if (i == actions.count) {
-            break;
-        }
         struct action *m = &actions.all[i];
-        int err = carry_out(fs, m);
+        int err = carry_out(fs, m, is_notifier);
         if (m->req) {
             takeover_note_sent(fs);
         }

@@ -15,15 +15,10 @@
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/tree/inode.h"
 
-/* The most items that one call sends. BATCH_MAX applies to invalidation_send, which runs on a
- * notifier thread. QUICK_MAX applies to invalidation_send_quick, which runs on any thread. */
+/* The most attribute invalidations that one call sends. BATCH_MAX applies to invalidation_send,
+ * which runs on a notifier thread. QUICK_MAX applies to invalidation_send_quick, which runs on any
+ * thread. */
 enum { BATCH_MAX = 256, QUICK_MAX = 16 };
-
-/* A batch that can block costs two thread switches (runtime/courier.h), and normally has only one
- * item that can block. While more than BACKLOG items are queued, up to BLOCKING_MAX such items
- * share a batch. Each of them may wait for a directory's lock, and invalidation_first waits for the
- * whole batch. The limit is therefore low, and such a call suspends the sharing for UNSHARED_MS. */
-enum { BACKLOG = 256, BLOCKING_MAX = 8, UNSHARED_MS = 5000 };
 
 struct invalidation {
     struct list link;
@@ -77,12 +72,6 @@ void invalidation_after(struct core *core, invalidation_fn fn, uint64_t id)
     push(core, (struct invalidation){ .fn = fn, .id = id });
 }
 
-/* The result cannot change while a batch is being built, because `count` includes the batch. */
-static bool has_backlog(const struct core *core)
-{
-    return core->invalidations->count > BACKLOG;
-}
-
 static void push_first(struct core *core, struct invalidation item)
 {
     struct invalidation *copy = xmemdup(&item, sizeof(item));
@@ -93,9 +82,6 @@ static void push_first(struct core *core, struct invalidation item)
 void invalidation_first(struct core *core, struct inode *inode, unsigned stale, invalidation_fn fn,
                         uint64_t id)
 {
-    if (has_backlog(core)) {
-        core->invalidations->unshared_until_ms = core->now.ms + UNSHARED_MS;
-    }
     inode->kernel.stale |= (uint8_t)stale;
     push_first(core, (struct invalidation){ .fn = fn, .id = id });
     push_first(core, (struct invalidation){ .inode = inode_ref(inode) });
@@ -103,55 +89,24 @@ void invalidation_first(struct core *core, struct inode *inode, unsigned stale, 
 
 /* ---- one inode ------------------------------------------------------------------------------- */
 
-/* Returns true if the invalidation that has begun must include the directory entry. An entry that
- * this host has deleted is left alone. The name may now belong to a new directory, and the
- * invalidation would leave that directory without a path. */
-static bool has_stale_entry(const struct inode *inode)
-{
-    unsigned stale = inode->kernel.invalidating & cached_parts(inode);
-    return (stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode_is_unlinked_here(inode);
-}
-
-/* During a backlog, a program can look up or delete the name while an earlier item of the batch
- * blocks. */
-static bool is_entry_obsolete(const struct action *m)
-{
-    return !has_stale_entry(m->arg);
-}
-
-static void invalidate_entry(struct core *core, struct inode *inode)
+static void invalidate_entry(struct core *core, const struct inode *inode)
 {
     char alias[ALIAS_SIZE];
     core->stats.invalidations++;
     /* No inotify event reports the deletion of a replaced file. ACTION_DELETE_ENTRY makes the
      * kernel send DELETE_SELF to the programs that watch the file itself. */
-    action_add(core,
-               &(struct action){
-                   .kind = inode->end.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
-                   .ino = inode->parent->ino,
-                   .number = inode->ino,
-                   .text = xstrdup(alias_show(inode_name(inode), core->options->name_max, alias)),
-                   .is_obsolete = has_backlog(core) ? is_entry_obsolete : NULL,
-                   .arg = inode });
+    action_add(
+        core, &(struct action){
+                  .kind = inode->end.is_replaced ? ACTION_DELETE_ENTRY : ACTION_INVAL_ENTRY,
+                  .ino = inode->parent->ino,
+                  .number = inode->ino,
+                  .text = xstrdup(alias_show(inode_name(inode), core->options->name_max, alias)) });
 }
 
 static bool is_attr_only(const struct invalidation *item)
 {
     return item->inode && item->inode->kernel.stale == STALE_ATTR &&
            !handle_find(item->inode, handle_is_polled);
-}
-
-/* Returns true if the item can share a batch with others that may block. It cannot if the delay
- * could make its actions wrong, as with a file's size or a name that a rename can move. Programs
- * may be waiting for the new contents of an open file, so open files are excluded too. */
-static bool can_share_batch(const struct core *core, const struct invalidation *item)
-{
-    const struct inode *inode = item->inode;
-    if (!inode || inode_is_open(inode) || helper_view_has_old_size(core, inode)) {
-        return false;
-    }
-    unsigned unfit = STALE_SIZE | (inode->dead ? 0 : STALE_ENTRY);
-    return inode->kernel.stale && !(inode->kernel.stale & unfit);
 }
 
 static void invalidate_inode(struct core *core, struct inode *inode, unsigned stale)
@@ -191,7 +146,9 @@ static void begin(struct core *core, struct inode *inode)
     if ((stale & STALE_SIZE) || is_read_anew) {
         kernel_size_raise(core, inode);
     }
-    if (has_stale_entry(inode)) {
+    /* Do not invalidate a directory entry that this host has deleted. The name may now belong to a
+     * new directory, and the invalidation would leave that directory without a path. */
+    if ((stale & (STALE_ENTRY | STALE_ABSENCE)) && !inode_is_unlinked_here(inode)) {
         invalidate_entry(core, inode);
     }
 }
@@ -260,14 +217,10 @@ void invalidation_send(struct core *core)
         end(core, take_oldest(core));
         return;
     }
-    bool may_share = has_backlog(core) && core->now.ms >= all->unshared_until_ms;
-    int shared_max = may_share && can_share_batch(core, oldest(core)) ? BLOCKING_MAX : 1;
     int count = 0;
     do {
         list_push_back(&all->sent, &take_oldest(core)->link);
-    } while (++count < BATCH_MAX && !list_is_empty(&all->queue) &&
-             (is_attr_only(oldest(core)) ||
-              (count < shared_max && can_share_batch(core, oldest(core)))));
+    } while (++count < BATCH_MAX && !list_is_empty(&all->queue) && is_attr_only(oldest(core)));
     action_add(
         core, &(struct action){ .kind = ACTION_NOTHING, .report = REPORT_ALWAYS, .done = on_sent });
 }

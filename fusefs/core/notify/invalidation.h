@@ -32,8 +32,6 @@ struct invalidations {
     struct list queue; /* struct invalidation, oldest first */
     struct list sent;  /* the invalidations that a notifier thread is sending */
     size_t count;      /* the number of items in both lists */
-    /* Until this monotonic time, a batch has at most one item that can block. */
-    int64_t unshared_until_ms;
 };
 
 void invalidations_init(struct invalidations *all);

@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The threads that send blocking notifications. tests/e2e/guest has the hangs that they prevent."""
+"""The notifiers' own descriptor tables, and their couriers. tests/e2e/guest has the hangs that they prevent."""
+import contextlib
 import os
 import re
+import signal
+from pathlib import Path
 
 import pytest
 
+from harness.mounts import helper_of, metric
 from harness.waiting import NO_FILE, wait_for
 
 pytestmark = [pytest.mark.threads, pytest.mark.parametrize("server_kind", ["zkserver"])]
@@ -23,8 +27,14 @@ def couriers(mount):
     return [thread for thread in mount.process.threads() if (thread / "comm").read_text() == "zkfs-courier\n"]
 
 
-def descriptors_of_couriers(mount):
-    return [[os.readlink(fd) for fd in (thread / "fd").iterdir()] for thread in couriers(mount)]
+def descriptors(thread):
+    return sorted(os.readlink(fd) for fd in (thread / "fd").iterdir())
+
+
+def separate_tables(mount):
+    """The daemon's own table has sockets."""
+    tables = [descriptors(thread) for thread in mount.process.threads()]
+    return [table for table in tables if not any(name.startswith("socket:") for name in table)]
 
 
 def sleeps_of_couriers(mount):
@@ -32,24 +42,49 @@ def sleeps_of_couriers(mount):
     return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", text, re.MULTILINE)[1]) for text in texts)
 
 
-def test_a_courier_holds_only_the_device(mount, zk):
+def test_a_notifier_holds_only_the_device_and_the_journal(mount, zk):
     notify(mount, zk)
-    tables = wait_for("a courier", lambda: descriptors_of_couriers(mount), ignoring=NO_FILE)
-    assert all(table == ["/dev/fuse"] for table in tables), tables
+    tables = wait_for("a separate table", lambda: separate_tables(mount), ignoring=NO_FILE)
+    assert all(table == ["/dev/fuse", "/memfd:zkfs-state (deleted)"] for table in tables), tables
 
 
-def test_a_courier_does_not_sleep_between_the_notifications_of_one_change(new_mount, zk):
-    """An open file that grows takes four notifications. Between them, sendfile can stop at the old size."""
-    changes = 100
+def test_the_daemon_keeps_no_clone_of_the_device(mount, zk):
+    main_thread = Path(f"/proc/{mount.daemon_pid()}")
+
+    def devices():
+        return descriptors(main_thread).count("/dev/fuse")
+
+    notify(mount, zk)
+    wait_for("a courier", lambda: couriers(mount), ignoring=NO_FILE)
+    wait_for("only the original is open", lambda: devices() == 1, ignoring=NO_FILE)
+
+
+@pytest.mark.parametrize("change", ["delete", "grow"])
+def test_invalidations_need_no_thread_switch(new_mount, zk, change):
+    """Until they have been sent, a deleted name is still visible, and sendfile can stop at the old size. Events do pass
+    through a courier, so the test stops the event helper."""
+    names = [f"f{number}" for number in range(100)]
+    for name in "first", *names:
+        zk.create(f"/{name}", b"x")
     mount = new_mount(options=["direct_io"])
-    zk.create("/f", b"x")
-    mount.announces("f")
-    with open(mount / "f", "rb"):
-        for size in range(2, 2 + changes):
-            zk.set("/f", b"x" * size)
-            mount.sync()
-        sleeps = wait_for("a courier has worked", lambda: sleeps_of_couriers(mount), ignoring=NO_FILE)
-    assert sleeps < 2 * changes
+    with contextlib.ExitStack() as stack:
+        for name in "first", *names:
+            stack.enter_context(open(mount / name, "rb"))
+        mount.sync()
+        sent, slept = metric(mount, "zkfs_invalidations_total"), sleeps_of_couriers(mount)
+        helper = helper_of(mount)
+        os.kill(helper, signal.SIGSTOP)
+        stack.callback(os.kill, helper, signal.SIGCONT)
+        with zk.transaction() as burst:
+            burst.set_data("/first", b"its event keeps the helper busy")
+            for name in names:
+                if change == "delete":
+                    burst.delete(f"/{name}")
+                else:
+                    burst.set_data(f"/{name}", b"longer")
+        wait_for("all is sent", lambda: metric(mount, "zkfs_invalidations_total") >= sent + len(names))
+        sleeps = wait_for("a courier has started", lambda: sleeps_of_couriers(mount), ignoring=NO_FILE)
+    assert sleeps - slept < len(names) / 4
 
 
 def test_the_trace_shows_notifications(new_mount, zk):
