@@ -37,9 +37,10 @@ def separate_tables(mount):
     return [table for table in tables if not any(name.startswith("socket:") for name in table)]
 
 
-def sleeps_of_couriers(mount):
+def switches_of_couriers(mount):
+    """Counts the voluntary and the involuntary switches."""
     texts = [(thread / "status").read_text() for thread in couriers(mount)]
-    return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", text, re.MULTILINE)[1]) for text in texts)
+    return sum(int(count) for text in texts for count in re.findall(r"voluntary_ctxt_switches:\s*(\d+)", text))
 
 
 def test_a_notifier_holds_only_the_device_and_the_journal(mount, zk):
@@ -71,7 +72,7 @@ def test_invalidations_need_no_thread_switch(new_mount, zk, change):
         for name in "first", *names:
             stack.enter_context(open(mount / name, "rb"))
         mount.sync()
-        sent, slept = metric(mount, "zkfs_invalidations_total"), sleeps_of_couriers(mount)
+        sent, before = metric(mount, "zkfs_invalidations_total"), switches_of_couriers(mount)
         helper = helper_of(mount)
         os.kill(helper, signal.SIGSTOP)
         stack.callback(os.kill, helper, signal.SIGCONT)
@@ -83,8 +84,8 @@ def test_invalidations_need_no_thread_switch(new_mount, zk, change):
                 else:
                     burst.set_data(f"/{name}", b"longer")
         wait_for("all is sent", lambda: metric(mount, "zkfs_invalidations_total") >= sent + len(names))
-        sleeps = wait_for("a courier has started", lambda: sleeps_of_couriers(mount), ignoring=NO_FILE)
-    assert sleeps - slept < len(names) / 4
+        after = wait_for("a courier has started", lambda: switches_of_couriers(mount), ignoring=NO_FILE)
+    assert after - before < len(names) / 4
 
 
 def test_the_trace_shows_notifications(new_mount, zk):
