@@ -42,6 +42,10 @@ void event_helper_detach(struct event_helper *h);
 /* Process id of the helper; it is single-threaded, so this is what fuse_req_ctx()->pid shows. */
 pid_t event_helper_pid(const struct event_helper *h);
 
+/* Returns the socket through which the helper is called. A restart replaces the socket but keeps its
+ * number. A thread that has its own descriptor table still has the old socket, and gets -EPIPE. */
+int event_helper_fd(const struct event_helper *h);
+
 /* Makes the system call for one event and waits until it has returned; from the notifier
  * only, no lock held. path is relative to the mount point, without a leading slash, in file
  * names; "" is the root, which only knows EVENT_ATTRIB. A file that cannot be opened for
@@ -58,8 +62,8 @@ int event_helper_rename(struct event_helper *h, const char *from, const char *to
  * held. What is freed comes as FORGET requests. 0; -EPERM without the privilege; else as event_helper_raise. */
 int event_helper_shrink(struct event_helper *h);
 
-/* Reaps a helper that was killed and forks another one, which has to attach; from the notifier only. Its
- * process id is a new one, and the old one is anybody's. 0 or -errno. */
+/* Reaps a helper that was killed and forks another one, which has to attach; from a notifier or its
+ * courier only. Its process id is a new one, and the old one is anybody's. 0 or -errno. */
 int event_helper_restart(struct event_helper *h);
 
 /* Ends the helper and reaps it. NULL is fine. */

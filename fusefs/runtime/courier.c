@@ -81,14 +81,15 @@ static int larger(int a, int b)
  * Returns 0, or -errno if the thread still shares the daemon's table. */
 static int isolate(const struct courier_setup *setup, int clone_fd)
 {
-    int last = larger(clone_fd, larger(setup->device_fd, setup->journal_fd));
+    int last =
+        larger(larger(clone_fd, setup->device_fd), larger(setup->journal_fd, setup->helper_fd));
     if (close_range((unsigned)last + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0) {
         return -errno;
     }
     /* If this fails, the thread keeps the original, which serves notifications equally well. */
     syscall(SYS_dup3, clone_fd, setup->device_fd, O_CLOEXEC);
     for (int fd = setup->keeps_streams ? STDERR_FILENO + 1 : 0; fd <= last; fd++) {
-        if (fd != setup->device_fd && fd != setup->journal_fd) {
+        if (fd != setup->device_fd && fd != setup->journal_fd && fd != setup->helper_fd) {
             close_fd(fd);
         }
     }

@@ -8,19 +8,21 @@
  * A notification can wait in the kernel for a lock that a program holds until its FUSE request is
  * answered, and SIGKILL does not end that wait. The kernel fails a request when the descriptor that
  * it was read from is closed, so the waiting thread must not hold that descriptor. Each notifier
- * thread therefore moves to its own descriptor table, which contains only the journal and a clone of
- * /dev/fuse. The clone has the number of the original, so libfuse writes to it.
+ * thread therefore moves to its own descriptor table, which contains only the journal, the event
+ * helper's socket and a clone of /dev/fuse. The clone has the number of the original, so libfuse
+ * writes to it.
  *
  * The notifier's courier is a thread that stays in the daemon's table, and does whatever needs
- * another descriptor. The notifications themselves never wait for a thread switch, because programs
- * see stale names and sizes until they have been sent.
+ * another descriptor. Notifications and events do not pass through the courier, because programs
+ * would see stale names and sizes during the switches between the threads.
  */
 #include <stdbool.h>
 
 /* The descriptors that the notifier keeps. */
 struct courier_setup {
     int device_fd;
-    int journal_fd;     /* -1 if there is none */
+    int journal_fd;
+    int helper_fd;
     bool keeps_streams; /* the standard streams, for libfuse's trace */
 };
 

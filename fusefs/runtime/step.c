@@ -32,23 +32,53 @@ static void note_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* Executes an action that may need any of the daemon's descriptors. Returns 0 or -errno. */
-static int do_errand(struct fusefs *fs, struct action *m)
+struct errand {
+    struct fusefs *fs;
+    struct action *action;
+    int err;
+};
+
+/* Executes an action that may need any of the daemon's descriptors. */
+static void run_errand(void *arg)
 {
-    switch (m->kind) {
+    struct errand *e = arg;
+    switch (e->action->kind) {
     case ACTION_ZK_SEND:
-        ensemble_send(fs);
-        return 0;
+        ensemble_send(e->fs);
+        break;
+    case ACTION_SHRINK:
+        e->err = event_helper_shrink(e->fs->helper);
+        break;
+    case ACTION_PROC_QUERY:
+        proc_query_run(e->fs, &e->action->query);
+        break;
+    case ACTION_PRINT:
+        print(e->fs, e->action);
+        break;
+    default:
+        e->err = kernel_carry_out(e->fs, e->action);
+    }
+}
+
+/* Executes one action of the core. Returns 0 or -errno. Every action that is not listed here needs
+ * a descriptor that a notifier may lack (courier.h). */
+static int carry_out(struct fusefs *fs, struct action *m, bool is_notifier)
+{
+    struct errand errand = { fs, m, 0 };
+    switch (m->kind) {
+    case ACTION_INVAL_ATTR:
+        return kernel_notify(fs, m);
+    case ACTION_INVAL_PAGES:
+    case ACTION_STORE_BYTE:
+    case ACTION_INVAL_ENTRY:
+    case ACTION_DELETE_ENTRY:
+        zk_assert(is_notifier);
+        return kernel_notify(fs, m);
+    case ACTION_WAKE_POLL:
+    case ACTION_FREE_POLL:
+        return kernel_carry_out(fs, m);
     case ACTION_RAISE:
         return notifier_raise(fs, m);
-    case ACTION_SHRINK:
-        return event_helper_shrink(fs->helper);
-    case ACTION_PROC_QUERY:
-        proc_query_run(fs, &m->query);
-        return 0;
-    case ACTION_PRINT:
-        print(fs, m);
-        return 0;
     case ACTION_LOG:
         if (log_is_enabled((enum log_level)m->number)) {
             log_write((enum log_level)m->number, m->module, "%s", m->text);
@@ -60,39 +90,9 @@ static int do_errand(struct fusefs *fs, struct action *m)
     case ACTION_DRAINED:
         note_settled(fs);
         return 0;
-    default:
-        return kernel_carry_out(fs, m);
-    }
-}
-
-struct errand {
-    struct fusefs *fs;
-    struct action *action;
-    int err;
-};
-
-static void run_errand(void *arg)
-{
-    struct errand *e = arg;
-    e->err = do_errand(e->fs, e->action);
-}
-
-/* Executes one action of the core. Returns 0 or -errno. */
-static int carry_out(struct fusefs *fs, struct action *m, bool is_notifier)
-{
-    struct errand errand = { fs, m, 0 };
-    switch (m->kind) {
     case ACTION_BEGUN:
     case ACTION_NOTHING:
         return 0;
-    case ACTION_INVAL_ATTR:
-        return kernel_notify(fs, m);
-    case ACTION_INVAL_PAGES:
-    case ACTION_STORE_BYTE:
-    case ACTION_INVAL_ENTRY:
-    case ACTION_DELETE_ENTRY:
-        zk_assert(is_notifier);
-        return kernel_notify(fs, m);
     default:
         courier_run(run_errand, &errand);
         return errand.err;

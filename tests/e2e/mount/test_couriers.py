@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.mounts import helper_of, metric
+from harness.mounts import helper_of
 from harness.waiting import NO_FILE, wait_for
 
 pytestmark = [pytest.mark.threads, pytest.mark.parametrize("server_kind", ["zkserver"])]
@@ -28,13 +28,13 @@ def couriers(mount):
 
 
 def descriptors(thread):
-    return sorted(os.readlink(fd) for fd in (thread / "fd").iterdir())
+    return sorted(re.sub(r"^socket:.*", "socket", os.readlink(fd)) for fd in (thread / "fd").iterdir())
 
 
 def separate_tables(mount):
-    """The daemon's own table has sockets."""
+    """The daemon's own table has an eventfd."""
     tables = [descriptors(thread) for thread in mount.process.threads()]
-    return [table for table in tables if not any(name.startswith("socket:") for name in table)]
+    return [table for table in tables if "anon_inode:[eventfd]" not in table]
 
 
 def switches_of_couriers(mount):
@@ -43,10 +43,10 @@ def switches_of_couriers(mount):
     return sum(int(count) for text in texts for count in re.findall(r"voluntary_ctxt_switches:\s*(\d+)", text))
 
 
-def test_a_notifier_holds_only_the_device_and_the_journal(mount, zk):
+def test_a_notifier_holds_only_the_device_the_journal_and_a_socket(mount, zk):
     notify(mount, zk)
     tables = wait_for("a separate table", lambda: separate_tables(mount), ignoring=NO_FILE)
-    assert all(table == ["/dev/fuse", "/memfd:zkfs-state (deleted)"] for table in tables), tables
+    assert all(table == ["/dev/fuse", "/memfd:zkfs-state (deleted)", "socket"] for table in tables), tables
 
 
 def test_the_daemon_keeps_no_clone_of_the_device(mount, zk):
@@ -61,31 +61,41 @@ def test_the_daemon_keeps_no_clone_of_the_device(mount, zk):
 
 
 @pytest.mark.parametrize("change", ["delete", "grow"])
-def test_invalidations_need_no_thread_switch(new_mount, zk, change):
-    """Until they have been sent, a deleted name is still visible, and sendfile can stop at the old size. Events do pass
-    through a courier, so the test stops the event helper."""
+def test_invalidations_and_events_need_no_thread_switch(new_mount, zk, change):
+    """Until the invalidations have been sent, a deleted name is still visible, and sendfile can stop at the old size."""
     names = [f"f{number}" for number in range(100)]
-    for name in "first", *names:
+    for name in names:
         zk.create(f"/{name}", b"x")
     mount = new_mount(options=["direct_io"])
+    watcher = mount.watch("", events=["delete", "modify"])
     with contextlib.ExitStack() as stack:
-        for name in "first", *names:
+        for name in names:
             stack.enter_context(open(mount / name, "rb"))
         mount.sync()
-        sent, before = metric(mount, "zkfs_invalidations_total"), switches_of_couriers(mount)
-        helper = helper_of(mount)
-        os.kill(helper, signal.SIGSTOP)
-        stack.callback(os.kill, helper, signal.SIGCONT)
+        before = switches_of_couriers(mount)
         with zk.transaction() as burst:
-            burst.set_data("/first", b"its event keeps the helper busy")
             for name in names:
                 if change == "delete":
                     burst.delete(f"/{name}")
                 else:
                     burst.set_data(f"/{name}", b"longer")
-        wait_for("all is sent", lambda: metric(mount, "zkfs_invalidations_total") >= sent + len(names))
+        for name in names:
+            watcher.wait(name, "DELETE" if change == "delete" else "MODIFY")
         after = wait_for("a courier has started", lambda: switches_of_couriers(mount), ignoring=NO_FILE)
     assert after - before < len(names) / 4
+
+
+def test_events_continue_when_the_notifiers_have_the_socket_of_a_dead_helper(bench, new_mount, zk):
+    bench.expect_log(r" WARN +notify the event helper exited")
+    zk.create("/d", None)
+    mount = new_mount()
+    notify(mount, zk)
+    watcher = mount.watch("d", events=["create"])
+    os.kill(helper_of(mount), signal.SIGKILL)
+    for number in range(20):
+        zk.create(f"/d/f{number}", b"x")
+        watcher.wait(f"d/f{number}", "CREATE")
+    assert mount.process.log().count("exited; restarting it") == 1
 
 
 def test_the_trace_shows_notifications(new_mount, zk):
