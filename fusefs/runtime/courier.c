@@ -149,8 +149,8 @@ void courier_start(const struct courier_setup *setup)
     mine.state = COURIER_UNAVAILABLE;
     /* This is no warning, because a sandbox may forbid the clone in a correct set-up. */
     log_info("notify",
-             "cannot clone /dev/fuse: %s; programs can hang if this daemon and its guard "
-             "are killed together",
+             "cannot give a notifier thread its own clone of /dev/fuse: %s; programs can hang "
+             "if this daemon and its guard are killed together",
              strerror(-err));
 }
 

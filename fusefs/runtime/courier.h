@@ -13,8 +13,12 @@
  * writes to it.
  *
  * The notifier's courier is a thread that stays in the daemon's table, and does whatever needs
- * another descriptor. Notifications and events do not pass through the courier, because programs
- * would see stale names and sizes during the switches between the threads.
+ * another descriptor. The notifier sends notifications and raises events itself, because programs
+ * would see stale names and sizes during the switches between the threads. Only the socket of a
+ * restarted event helper is out of its reach.
+ *
+ * A notifier keeps the standard streams only for libfuse's trace. Otherwise, whatever libfuse, glibc
+ * or a sanitizer prints to standard error on that thread is lost.
  */
 #include <stdbool.h>
 

@@ -112,4 +112,4 @@ def test_a_daemon_that_cannot_clone_the_device_still_notifies(bench, new_mount, 
         notify(mount, zk)
     finally:
         bench.run(["umount", "/dev/fuse"])
-    assert "cannot clone /dev/fuse" in mount.process.log()
+    assert "its own clone of /dev/fuse" in mount.process.log()
