@@ -17,8 +17,8 @@
  * would see stale names and sizes during the switches between the threads. Only the socket of a
  * restarted event helper is out of its reach.
  *
- * A notifier keeps the standard streams only for libfuse's trace. Otherwise, whatever libfuse, glibc
- * or a sanitizer prints to standard error on that thread is lost.
+ * A notifier keeps the standard streams only for libfuse's trace. Otherwise, whatever libfuse,
+ * glibc or a sanitizer prints to standard error on that thread is lost.
  */
 #include <stdbool.h>
 
