@@ -113,6 +113,18 @@ static void *courier_main(void *arg)
     return NULL;
 }
 
+/* Returns 0 or -errno. A stack of the default size would take 8 MiB of RLIMIT_AS. */
+static int create_thread(struct courier *c)
+{
+    enum { STACK_BYTES = 512 << 10 };
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    int err = -pthread_create(&c->thread, &attributes, courier_main, c);
+    pthread_attr_destroy(&attributes);
+    return err;
+}
+
 /* Returns 0 or -errno. The isolation comes last, because it cannot be undone. */
 static int start(struct courier *c, const struct courier_setup *setup)
 {
@@ -122,7 +134,7 @@ static int start(struct courier *c, const struct courier_setup *setup)
     }
     sem_init(&c->asked, 0, 0);
     sem_init(&c->done, 0, 0);
-    int err = -pthread_create(&c->thread, NULL, courier_main, c);
+    int err = create_thread(c);
     if (err) {
         close_fd(c->clone_fd);
         return err;

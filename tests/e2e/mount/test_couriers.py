@@ -60,6 +60,22 @@ def test_the_daemon_keeps_no_clone_of_the_device(mount, zk):
     wait_for("only the original is open", lambda: devices() == 1, ignoring=NO_FILE)
 
 
+def free_stack_bytes(thread):
+    """Returns None while the thread is running, because the kernel then does not show its stack pointer."""
+    words = (thread / "syscall").read_text().split()
+    if words == ["running"]:
+        return None
+    pointer = int(words[-2], 16)
+    starts = [int(line.partition("-")[0], 16) for line in (thread / "maps").read_text().splitlines()]
+    return pointer - max(start for start in starts if start <= pointer)
+
+
+def test_a_courier_takes_little_address_space(mount, zk):
+    notify(mount, zk)
+    courier = wait_for("a courier", lambda: couriers(mount), ignoring=NO_FILE)[0]
+    assert wait_for("it sleeps", lambda: free_stack_bytes(courier)) < 1 << 20
+
+
 @pytest.mark.parametrize("change", ["delete", "grow"])
 def test_invalidations_and_events_need_no_thread_switch(new_mount, zk, change):
     """Until the invalidations have been sent, a deleted name is still visible, and sendfile can stop at the old size."""
