@@ -13,6 +13,8 @@ from kazoo.security import OPEN_ACL_UNSAFE
 from harness import rawzk
 from harness.bench import DISCARDED_APPEND, DROPPED_SAVE, QUOTA_LINE, ZKCLI
 from harness.files import fails_with
+from harness.inotify import Inotify
+from harness.mounts import helper_of
 from harness.servers import NEVER_MS
 from harness.takeover import PATIENT
 from harness.waiting import wait_for
@@ -202,3 +204,43 @@ def test_list_removes_a_file_that_landlock_protects(bench, mount, zk):
     mount.write("f", b"value")
     bench.run([sys.executable, "-IS", "-c", REMOVE_UNDER_LANDLOCK], cwd=mount.path)
     assert not zk.exists("/f")
+
+
+def test_lease_swallows_the_event_of_a_remote_change(new_mount, zk):
+    zk.create("/f", b"old")
+    mount = new_mount()
+    watcher = mount.watch("")
+    with open(mount / "f", "rb") as holder:
+        fcntl.fcntl(holder, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored by default
+        fcntl.fcntl(holder, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        zk.set("/f", b"new")
+        mount.sync()
+    mount.sync()
+    assert mount.read("f") == b"new"
+    assert not watcher.of("f", "MODIFY")
+    zk.set("/f", b"newer")
+    watcher.wait("f", "MODIFY")
+
+
+def test_bind_mount_has_no_events_after_a_restart_of_the_helper(bench, new_mount, zk):
+    bench.expect_log(r" WARN +notify the event helper exited")
+    zk.create("/f", b"0")
+    mount = new_mount()
+    bound = bench.path("bound")
+    bound.mkdir()
+    bench.run(["mount", "--bind", mount.path, bound])
+    watcher = Inotify(bench, bound, [bound])
+    bench.run(["umount", mount.path])
+    try:
+        zk.set("/f", b"1")
+        watcher.wait("f", "CLOSE_WRITE")
+        os.kill(helper_of(mount), signal.SIGKILL)
+        zk.create("/new", b"x")
+        wait_for("the event has failed", lambda: "zkfs_events_failed_total 1\n" in (bound / ".zk/stats").read_text())
+        watcher.flush()
+        assert (bound / "new").read_bytes() == b"x"
+        assert not watcher.of("new", "CREATE")
+    finally:
+        watcher.stop()
+        bench.run(["mount", "--bind", bound, mount.path])
+        bench.run(["umount", bound])
