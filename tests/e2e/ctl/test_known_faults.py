@@ -5,9 +5,9 @@ import fcntl
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
-from harness.ctl import await_log
-from harness.publishing import files_of, make, start_followers, words_of
+from harness.publishing import files_of, make, words_of
 from harness.takeover import is_locked
+from harness.waiting import TIMEOUT
 
 pytestmark = pytest.mark.long("known faults")
 
@@ -27,15 +27,6 @@ def test_deleted_file_returns_with_the_wider_acl_of_its_history(ctl, mount, new_
     zk.delete("/conf")
     assert ctl.run(*words_of(new_mount("other")), stdin="secret").returncode == 0
     assert (zk.get("/conf")[0], zk.get_acls("/conf")[0]) == (b"secret", acl)
-
-
-def test_repeated_publish_restores_a_deleted_value(ctl, mount, zk):
-    assert ctl.run(*words_of(mount), stdin="withdrawn").returncode == 0
-    start_followers(ctl, mount, "a")
-    (mount / "conf").unlink()
-    for left in b"bad", b"withdrawn":
-        assert ctl.run(*words_of(mount, group=True), stdin="bad").returncode == 1
-        assert zk.get("/conf")[0] == left
 
 
 def test_history_of_a_directory_replaces_a_subdirectory_with_the_next_number(bench, ctl, mount, zk):
@@ -70,27 +61,41 @@ def test_flock_ignores_a_lock_whose_path_zkfsctl_has_made_a_directory(ctl, new_m
         assert ctl.bench.run(["flock", "-n", there / name, "true"], check=False).returncode == status, name
 
 
-def test_follower_ignores_the_value_of_a_file_that_has_had_an_instance(ctl, new_mount, zk):
-    zk.create("/web", b"")
-    mount = new_mount()
-    ctl.start("follow", mount / "web", "--render", 'echo list; find "$ZKFS_SOURCE" -type f -exec cat {} +', "--to", "copy")
-    ctl.await_lines("copy", ["list"])
-    zk.create("/web/first", b"first\n", ephemeral=True)
-    ctl.await_lines("copy", ["list", "first"])
-    zk.set("/web", b"value\n")
-    zk.delete("/web/first")
-    ctl.await_lines("copy", ["list"])
+@pytest.mark.parametrize("options", [[], ["--strict"]], ids=["plain", "strict"])
+def test_empty_name_wipes_a_directory_that_was_published_whole(bench, ctl, mount, zk, options):
+    assert ctl.run("publish", make(bench, "whole", {"app": b"1", "db": b"1"}), mount / "conf").returncode == 0
+    assert ctl.run("publish", *options, f"{make(bench, 'part', {'app': b'2'})}/", f"{mount / 'conf'}/").returncode == 0
+    assert files_of(zk) == {"app": b"2"}
 
 
-def test_rollback_by_a_signal_leaves_a_service_down(bench, ctl, mount):
+@pytest.mark.parametrize("options, entries", [([], 0), (["--directory"], 1)], ids=["fault", "remedy"])
+def test_lock_of_a_path_that_appears_as_a_file_has_no_entry_where_curator_looks(ctl, new_mount, zk, options, entries):
+    zk.create("/job", b"")
+    zk.delete(zk.create("/job/curators-lock-", ephemeral=True, sequence=True))
+    ctl.start("lock", new_mount() / "job", *options, "--", "sh", "-c", "echo up >held; exec sleep 1000")
+    ctl.await_lines("held", ["up"])
+    assert sum("-lock-" in name for name in zk.get_children("/job")) == entries
+
+
+def test_lock_stays_held_if_its_znode_may_not_be_deleted(bench, ctl, new_mount, zk):
+    zk.create("/job", None, acl=[make_acl("world", "anyone", create=True, read=True, write=True, admin=True)])
+    done = ctl.run("lock", new_mount("here") / "job", "--", "true")
+    assert (done.returncode, done.stderr) == (0, "")
+    zk.set_acls("/job", OPEN_ACL_UNSAFE)
+    assert ctl.run("lock", new_mount("there") / "job", "--nonblock", "--", "true").returncode == 75
+
+
+def test_strict_publish_stores_a_key_for_every_client_if_the_mount_has_no_acl(bench, ctl, new_mount, zk):
+    key = make(bench, "source", {"key": b"secret"}) / "key"
+    key.chmod(0o600)
+    done = ctl.run("publish", "--strict", "--mode", "600", key, new_mount(options=["posix"]) / "key")
+    assert (done.returncode, done.stderr, zk.get("/key")[0]) == (0, "", b"secret")
+
+
+def test_reload_that_puts_the_previous_file_back_counts_as_applied(bench, ctl, mount):
+    common = [mount / "conf", "--group", mount / "rollout", "--timeout", TIMEOUT]
     mount.write("conf", b"good")
-    bench.path("conf").write_text("good")
-    script = "trap 'grep -q good conf || exit 3' HUP; echo up; while :; do sleep 0.05; done"
-    service = bench.spawn(["sh", "-c", script], "service")
-    await_log(service, "up")
-    verify = f"grep -q good || {{ while kill -0 {service.pid}; do sleep 0.05; done; false; }}"
-    follower = ctl.start("follow", mount / "conf", "--to", "conf", "--settle", 0, "--verify", verify, "--", "kill", "-HUP", service.pid)
+    ctl.start("follow", *common, "--to", "conf", "--settle", 0, "--", "sh", "-c", "grep -q good conf || printf good >conf")
+    assert ctl.run("wait", *common, "--hosts", 1).returncode == 0
     mount.write("conf", b"bad")
-    assert service.wait() == 3
-    ctl.await_lines("conf", ["good"])
-    await_log(follower, f"({service.pid}): No such process")
+    assert (ctl.run("wait", *common, "--hosts", 1).returncode, bench.path("conf").read_text()) == (0, "good")

@@ -24,6 +24,11 @@ def test_each_fault_has_a_reach_a_remedy_and_a_test_or_a_mark():
     assert rows and [row for row in rows if not ((found := ROW.match(row)) and EVIDENCE.fullmatch(found[1]))] == []
 
 
+def test_each_fault_of_reach_1_or_2_names_a_test():
+    evidence = re.findall(r"^\| (.+) \| [12] \| .+ \| (.+) \|$", PAGE.read_text(), re.M)
+    assert evidence and [fault for fault, test in evidence if not test.startswith("`test")] == []
+
+
 def test_each_named_test_exists():
     assert named_tests() and named_tests() - names_of_tests("tests/e2e/*/test_*.py", "tests/unit/**/test_*.c") == set()
 

@@ -5,13 +5,15 @@ import errno
 import fcntl
 import os
 import signal
+import stat
 import sys
 
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from harness import rawzk
-from harness.bench import DISCARDED_APPEND, DROPPED_SAVE, QUOTA_LINE, REPO, ZKCLI
+from harness.bench import REPO
+from harness.confine import NOBODY
 from harness.ctl import ZKFSCTL
 from harness.files import fails_with
 from harness.inotify import Inotify
@@ -21,57 +23,12 @@ from harness.stops import take_lock_after
 from harness.takeover import PATIENT
 from harness.waiting import wait_for
 
-pytestmark = [pytest.mark.long("known faults"), pytest.mark.own_server(enforceQuota="true", maxSessionTimeout=NEVER_MS)]
+pytestmark = [pytest.mark.long("known faults"), pytest.mark.own_server(maxSessionTimeout=NEVER_MS)]
 
 
 @pytest.fixture
 def server_kind():
     return "zkserver"
-
-
-@pytest.fixture
-def run_at_quota(bench, server, zk, new_mount):
-    """Runs a script in a directory whose quota has no room for the local file $big. Returns the status and the value of f."""
-    bench.expect_log(QUOTA_LINE, DROPPED_SAVE, DISCARDED_APPEND)
-    zk.create("/q/f", b"old\n", makepath=True)
-    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "30", "/q"])
-    bench.path("big").write_text("x" * 40 + "\n")
-    mount = new_mount()
-
-    def run(script):
-        done = bench.run(["dash", "-c", script], cwd=mount / "q", env={"big": str(bench.path("big"))}, check=False)
-        mount.sync()
-        return done.returncode, zk.get("/q/f")[0]
-
-    return run
-
-
-def test_copy_that_has_lost_an_appended_line_replaces_its_target(run_at_quota):
-    assert run_at_quota("dd if=$big of=t conv=fsync && mv t f") == (1, b"old\n")
-    assert run_at_quota('set -e; echo first >u; echo "$(cat $big)" >>u; echo last >>u; mv u f') == (0, b"first\nlast\n")
-
-
-@pytest.mark.parametrize(
-    "script",
-    ["cp $big t; mv t u; mv u f", "t=$(mktemp f.XXXXXX); cat $big >$t; touch $t; mv $t f", 'busybox sed -i.bak "s/old/$(cat $big)/" f'],
-    ids=["two-renames", "touch", "busybox-sed"],
-)
-def test_refused_save_empties_its_target(run_at_quota, script):
-    assert run_at_quota(script) == (0, b"")
-
-
-def test_mv_of_uutils_removes_the_source_of_a_refused_save(bench, run_at_quota):
-    assert run_at_quota("/usr/lib/cargo/bin/coreutils/mv $big f") == (0, b"old\n")
-    assert not bench.path("big").exists()
-
-
-def test_killed_writer_stores_a_partial_file(bench, mount, zk):
-    zk.create("/f", b"old")
-    mount.sync()
-    for name, expected in ("f.new", b"old"), ("f", b"half"):
-        bench.run(["dash", "-c", f"exec >{name}; printf half; kill -KILL $$"], cwd=mount.path, check=False)
-        mount.sync()
-        assert zk.get("/f")[0] == expected
 
 
 def test_inner_redirection_stores_a_partial_file(bench, mount):
@@ -93,12 +50,6 @@ def test_script_with_a_redirection_stores_half_its_output(bench, mount, zk, redi
         typed = command.replace("zkfsctl", str(ZKFSCTL)).replace("FILE", str(file))
         bench.run(["bash", "-c", f"umask 022; {typed}"], cwd=generate.parent)
         assert (bench.path("seen").read_text(), zk.get("/f")[0]) == (seen, b"first\nlast\n")
-
-
-def test_mv_between_two_mounts_deletes_the_only_copy(bench, new_mount, zk):
-    zk.create("/f", b"value")
-    bench.run(["mv", new_mount("one") / "f", new_mount("two") / "f"], check=False)
-    wait_for("the znode is gone", lambda: not zk.exists("/f"))
 
 
 def test_second_save_with_a_backup_replaces_a_znode_of_solr(bench, new_mount, zk):
@@ -270,3 +221,116 @@ def test_holder_of_a_mkdir_lock_misses_a_new_file(tap, new_mount, zk):
         assert not (mount / "d/done").exists()
         mount.sync()
     assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create("/d/done", b"x"), [(mount / "d/done").exists]) == [False]
+
+
+def test_copy_to_a_new_name_raises_close_write_while_the_file_is_empty(bench, new_mount):
+    """cp opens its target before it reads its source, which is a pipe here."""
+    here, there = new_mount("here"), new_mount("there")
+    watcher = there.watch("", events=["close_write"])
+    os.mkfifo(bench.path("source"))
+    copy = bench.spawn(["cp", bench.path("source"), here / "f"], "cp")
+    with open(bench.path("source"), "wb") as source:
+        watcher.wait("f", "CLOSE_WRITE")
+        assert there.read("f") == b""
+        source.write(b"contents")
+    assert copy.wait() == 0
+
+
+@pytest.mark.parametrize("options, rest", [([], b"b" * 11808), (["replace=*"], b"a" * 31808)], ids=["fault", "remedy"])
+def test_sendfile_continues_in_a_version_that_another_host_has_renamed_over_the_file(bench, new_mount, zk, options, rest):
+    zk.create("/f", b"a" * 40000)
+    here, there = new_mount("here", options=["direct_io", *options]), new_mount("there")
+    with open(here / "f", "rb") as file, open(bench.path("sent"), "wb") as out:
+        offset = os.sendfile(out.fileno(), file.fileno(), 0, 8192)
+        bench.sh("head -c 20000 /dev/zero | tr '\\0' b >f.new; mv f.new f", cwd=there.path)
+        here.sync()
+        while count := os.sendfile(out.fileno(), file.fileno(), offset, 40000):
+            offset += count
+    assert bench.path("sent").read_bytes() == b"a" * 8192 + rest
+
+
+NGINX_WITH_A_CACHE = """
+daemon off; master_process off; pid nginx.pid; events {}
+http { access_log off; open_file_cache max=9; open_file_cache_valid 1h; server { listen unix:http.sock; root mnt; } }
+"""
+
+
+def test_nginx_with_open_file_cache_cuts_a_new_version_to_the_old_size(bench, mount, zk):
+    mount.write("f", b"old")
+    bench.path("nginx.conf").write_text(NGINX_WITH_A_CACHE)
+    nginx = bench.spawn(["nginx", "-p", bench.folder, "-e", "stderr", "-c", "nginx.conf"], "nginx", cwd=bench.folder)
+    curl = ["curl", "-s", "--unix-socket", "http.sock", "http://localhost/f"]
+    try:
+        wait_for(nginx.log, lambda: bench.run(curl, check=False).stdout == "old")
+        zk.set("/f", b"new and longer")
+        mount.sync()
+        assert bench.run(curl).stdout == "new"
+    finally:
+        nginx.terminate()
+
+
+def test_holder_of_a_mkdir_lock_finds_a_deleted_file_that_is_open(tap, new_mount, zk):
+    zk.create("/d/job", b"x", makepath=True)
+    mount = new_mount(hosts=tap.hosts)
+    with open(mount / "d/job", "rb") as file:
+        assert file.read() == b"x"
+        mount.sync()
+        assert take_lock_after(tap, mount, os.mkdir, lambda: zk.delete("/d/job"), [(mount / "d/job").exists]) == [True]
+
+
+@pytest.mark.parametrize("options, status", [(["layout=spring"], 0), ([], 1)], ids=["fault", "control"])
+def test_mount_of_a_subtree_with_a_layout_has_other_locks(bench, server, new_mount, zk, options, status):
+    zk.create("/config/shop/f", b"x", makepath=True)
+    whole, part = new_mount("whole", options=options), new_mount("part", hosts=f"{server.hosts}/config/shop", options=options)
+    assert bench.run(["flock", whole / "config/shop/f", "flock", "-n", part / "f", "true"], check=False).returncode == status
+
+
+def test_two_hosts_create_one_temporary_name_exclusively(new_mount):
+    here, there = new_mount("here"), new_mount("there")
+    with open(here / "job", "xb"), open(here / "job.tmp", "xb"):
+        there.sync()
+        fails_with(errno.EEXIST, open, there / "job", "xb")
+        with open(there / "job.tmp", "xb"):
+            os.unlink(there / "job.tmp")
+        os.unlink(here / "job.tmp")
+
+
+def test_save_over_an_existing_backup_replaces_the_znode(bench, new_mount, zk):
+    zk.create("/f~", b"older")
+    czxid = zk.create("/f", b"old", include_data=True)[1].czxid
+    here, there = new_mount("here"), new_mount("there")
+    watcher = there.watch("f")
+    bench.path("new").write_text("new")
+    bench.run(["cp", "-b", "new", here / "f"])
+    assert zk.exists("/f").czxid != czxid
+    wait_for(watcher.story, lambda: watcher.of_kind("DELETE_SELF") or watcher.of_kind("MOVE_SELF"))
+
+
+def test_attrib_after_a_save_wakes_the_loop_that_has_saved(bench, mount):
+    """The loop watches only after its save, so a local disk would never wake it. A slow machine can miss some of the events."""
+    mount.write("f", b"old")
+    loop = "for _ in $(seq 50); do { date +%N; cat * | wc; } >f; inotifywait -qq -t 1 -e attrib . && exit; done; false"
+    assert bench.run(["sh", "-c", loop], cwd=mount.path, check=False).returncode == 0
+
+
+def test_close_write_arrives_before_a_copy_has_its_final_mode(new_mount):
+    """These are the calls of cp -p."""
+    here, there = new_mount("here", options=["posix"]), new_mount("there", options=["posix"])
+    watcher = there.watch("", events=["close_write"])
+    with open(os.open(here / "f", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb", buffering=0) as file:
+        file.write(b"text")
+        os.utime(file.fileno(), (1, 1))
+        wait_for("the contents arrive", lambda: (there / "f").exists() and there.read("f") == b"text")
+        there.sync()
+        early = len(watcher.of("f", "CLOSE_WRITE"))
+        assert early and stat.S_IMODE((there / "f").stat().st_mode) == 0o600
+        os.fchmod(file.fileno(), 0o644)
+    there.sync()
+    assert (len(watcher.of("f", "CLOSE_WRITE")), stat.S_IMODE((there / "f").stat().st_mode)) == (early, 0o644)
+
+
+@pytest.mark.parametrize("options, read", [([], "secret"), (["posix"], "")], ids=["fault", "remedy"])
+def test_mount_without_posix_shows_a_private_file_to_every_user(bench, new_mount, options, read):
+    bench.sh("umask 077; printf secret >key", cwd=new_mount("here", options=["posix"]).path)
+    there = new_mount("there", options=["allow_other", *options])
+    assert bench.run(["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "cat", "key"], cwd=there.path, check=False).stdout == read

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Limits that an ensemble shares with Apache's server, and faults of that server. Each test asserts the result of which the manual warns."""
+import os
+import re
+import shutil
+
+import pytest
+
+from harness.members import THREE
+from harness.mounts import Mount
+from harness.site import DATA, SERVING_ALONE, Site
+
+pytestmark = pytest.mark.long("documented limits")
+
+MAXBUFFER = 20000
+
+
+def test_member_with_an_older_disk_helps_to_lose_a_write(bench):
+    with Site(bench) as site:
+        site.start_with_data()
+        site[1].stop()
+        site[2].stop()
+        old = shutil.copytree(site[2].data, bench.path("old-disk"))
+        site.start_some((2,), THREE).create("/lost")
+        site.close()
+        shutil.rmtree(site[2].data)
+        old.rename(site[2].data)
+        site.start_some((1, 2), THREE).create("/other")
+        site.launch(3, THREE)
+        site.wait_for_paths(DATA | {"/other"})
+
+
+def test_leader_without_a_transaction_does_not_warn_of_a_lost_write(bench):
+    with Site(bench) as site:
+        site.start_some(THREE, THREE)
+        site[1].stop()
+        site.wait_until_serving().create("/lost")
+        site.close()
+        shutil.rmtree(site[2].data / "version-2")
+        site.start_some((1, 2), THREE)
+        assert site.leader() is site[1] and site.paths(site[1]) == set()
+        assert "lacks the database" not in site.leader().process.log()
+
+
+def test_member_without_server_lines_grants_a_lock_a_second_time(bench):
+    bench.expect_log(SERVING_ALONE)
+    with Site(bench) as site:
+        site.start_with_data().close()
+        site.start_some((2, 3), THREE).start_some((1,), ())
+        assert [site.client([site[sid]]).Lock("/paid").acquire(blocking=False) for sid in THREE] == [True, True, False]
+
+
+@pytest.mark.parametrize("cause", ["no member list", "has served alone"])
+def test_strict_member_serves_alone(bench, cause):
+    bench.expect_log(SERVING_ALONE)
+    with Site(bench) as site:
+        site.start_with_data().close()
+        if cause == "no member list":
+            (site[1].data / "version-2/members").unlink()
+        else:
+            site.serve_alone()
+        site[1].settings["strictMembership"] = "true"
+        assert site.paths(site.launch(1, ())) == DATA
+
+
+@pytest.fixture
+def apache(new_server):
+    server = new_server("apache")
+    server.jvm = [*server.jvm, f"-Djute.maxbuffer={MAXBUFFER}"]
+    return server.start()
+
+
+def assert_restart_needs(server, maxbuffer):
+    server.stop()
+    assert server.start(wait=False).process.wait() != 0
+    assert "Unreasonable length" in server.process.log()
+    server.jvm[-1] = f"-Djute.maxbuffer={maxbuffer}"
+    server.start()
+
+
+@pytest.mark.apache
+def test_apache_cannot_restart_after_a_large_update(bench, apache):
+    advice = r"WARN +zkc a write of path=\S+ needs jute.maxbuffer=.*\b(\d+)"
+    bench.expect_log(advice)
+    login = bench.path("login")
+    login.touch(0o600)
+    login.write_text(f"digest:{'u' * 500}:secret\n")
+    mount = Mount(bench, apache.hosts, options=[f"auth_file={login}", "acl=auth::cdrwa", f"max_data={MAXBUFFER}"]).start()
+    with open(mount / ".zk/update", "wb", buffering=0) as update:
+        update.write(b"zkfs-update 1\n%send 100\n" % b"".join(b"create 0644 0 %d\n\n" % number for number in range(100)))
+        os.fsync(update)
+    mount.close()
+    assert_restart_needs(apache, re.search(advice, mount.process.log())[1])
+    assert "99" in apache.client().get_children("/")
+
+
+@pytest.mark.apache
+def test_apache_cannot_restart_after_a_session_with_many_ephemerals(apache):
+    client = apache.client()
+    for number in range(3):
+        client.create(f"/{number}".ljust(MAXBUFFER - 1000, "x"), ephemeral=True)
+    apache.close_clients()
+    assert_restart_needs(apache, 2 * MAXBUFFER)

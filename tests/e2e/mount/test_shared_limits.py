@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Ways to lose data that a mount shares with NFS or a local disk. Each test asserts the loss of which the manual warns."""
+import pytest
+
+from harness.bench import DISCARDED_APPEND, DROPPED_SAVE, QUOTA_LINE, ZKCLI
+from harness.waiting import wait_for
+
+pytestmark = [pytest.mark.long("documented limits"), pytest.mark.own_server(enforceQuota="true")]
+
+
+@pytest.fixture
+def server_kind():
+    return "zkserver"
+
+
+@pytest.fixture
+def run_at_quota(bench, server, zk, new_mount):
+    """Runs a script in a directory whose quota has no room for the local file $big. Returns the status and the value of f."""
+    bench.expect_log(QUOTA_LINE, DROPPED_SAVE, DISCARDED_APPEND)
+    zk.create("/q/f", b"old\n", makepath=True)
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "30", "/q"])
+    bench.path("big").write_text("x" * 40 + "\n")
+    mount = new_mount()
+
+    def run(script):
+        done = bench.run(["dash", "-c", script], cwd=mount / "q", env={"big": str(bench.path("big"))}, check=False)
+        mount.sync()
+        return done.returncode, zk.get("/q/f")[0]
+
+    return run
+
+
+def test_copy_that_has_lost_an_appended_line_replaces_its_target(run_at_quota):
+    assert run_at_quota("dd if=$big of=t conv=fsync && mv t f") == (1, b"old\n")
+    assert run_at_quota('set -e; echo first >u; echo "$(cat $big)" >>u; echo last >>u; mv u f') == (0, b"first\nlast\n")
+
+
+@pytest.mark.parametrize(
+    "script",
+    ["cp $big t; mv t u; mv u f", "t=$(mktemp f.XXXXXX); cat $big >$t; touch $t; mv $t f", 'busybox sed -i.bak "s/old/$(cat $big)/" f'],
+    ids=["two-renames", "touch", "busybox-sed"],
+)
+def test_refused_save_empties_its_target(run_at_quota, script):
+    assert run_at_quota(script) == (0, b"")
+
+
+def test_mv_of_uutils_removes_the_source_of_a_refused_save(bench, run_at_quota):
+    assert run_at_quota("/usr/lib/cargo/bin/coreutils/mv $big f") == (0, b"old\n")
+    assert not bench.path("big").exists()
+
+
+def test_killed_writer_stores_a_partial_file(bench, mount, zk):
+    zk.create("/f", b"old")
+    mount.sync()
+    for name, expected in ("f.new", b"old"), ("f", b"half"):
+        bench.run(["dash", "-c", f"exec >{name}; printf half; kill -KILL $$"], cwd=mount.path, check=False)
+        mount.sync()
+        assert zk.get("/f")[0] == expected
+
+
+def test_mv_between_two_mounts_deletes_the_only_copy(bench, new_mount, zk):
+    zk.create("/f", b"value")
+    bench.run(["mv", new_mount("one") / "f", new_mount("two") / "f"], check=False)
+    wait_for("the znode is gone", lambda: not zk.exists("/f"))
