@@ -29,7 +29,7 @@ enum exemption {
     /* docs/dev/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
     EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPT_PADDED_AFTER_REFUSAL, /* so can that of the mode, after the ACL has refused a write */
-    /* docs/mount/corner-cases.md, "Stale results". The holder of a mkdir lock sees an old size */
+    /* Although it has just taken a mkdir lock, a program sees an old size */
     EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that reaches no server */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */
     /* docs/dev/metadata.md, "Limits": the kernel can check an open against an old mode just after a takeover. */

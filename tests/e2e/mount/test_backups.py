@@ -55,6 +55,7 @@ def test_save_with_a_backup_raises_no_delete(bench, far, tap, mount, save, was_r
 
 @pytest.mark.settings
 def test_bytes_are_the_evidence_on_a_busy_ensemble(far, tap, mount, zk):
+    """A remote save with a backup raises MOVED_FROM instead of DELETE if the backup has the old file's bytes."""
     far.read("d/f")
     directory = far.watch("d", events=EVENTS)
     with unseen(far, tap):

@@ -39,6 +39,7 @@ def check_names(zk, mount, watcher, directory, prefix="new"):
 @pytest.mark.apache_versions
 @pytest.mark.parametrize("child_watches", [50, 10000])
 def test_unreadable_names_in_a_large_directory(zk, tap, new_mount, child_watches):
+    """Created and deleted files raise their events even if the mount may not read them."""
     options = [NO_RECHECK, f"child_watches={child_watches}"]
     mount = new_mount(hosts=f"{tap.hosts}/top", options=options)
     watcher = mount.watch("d", events=["create", "delete"])
@@ -54,6 +55,7 @@ def test_unreadable_names_in_a_large_directory(zk, tap, new_mount, child_watches
 
 @pytest.mark.settings
 def test_unreadable_names_below_a_large_directory(server, zk, new_mount):
+    """Files that the mount may not read also raise CREATE and DELETE in the new subdirectories of a large directory."""
     mount = new_mount(hosts=f"{server.hosts}/top", options=[NO_RECHECK])
     watcher = mount.watch("d", events=["create"])
     zk.create("/top/d/empty", None)
@@ -69,6 +71,7 @@ def test_unreadable_names_below_a_large_directory(server, zk, new_mount):
 @pytest.mark.parametrize("server_kind", ["apache"])
 @pytest.mark.own_server(watchManagerName=OPTIMIZED)
 def test_server_refuses_add_watch_and_keeps_the_connection(server, zk, new_mount):
+    """A large directory still raises its events without a recursive watch."""
     mount = new_mount(hosts=f"{server.hosts}/top", options=[NO_RECHECK])
     watcher = mount.watch("d", events=["create", "delete", "close_write"])
     check_names(zk, mount, watcher, "d")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The exceptions of docs/mount that no other test shows. If one of these fails, the page may promise more."""
+"""Exceptions to the guarantees of docs/mount that no other test shows. If one of these fails, the manual may promise more."""
 import errno
 import fcntl
 import mmap
@@ -77,6 +77,7 @@ def test_unsaved_writes_prevail_in_a_removed_file(f, syncs, expected):
 
 
 def test_pages_of_a_mapped_writer_are_shared(zk, f):
+    """If a writer also maps its file, the mappings of other programs on this host show its unsaved bytes."""
     with open(f, "r+b", buffering=0) as writer, mapping_of(writer) as own, open(f, "rb") as reader:
         assert own[:3] == b"ooo"
         writer.write(b"new")
@@ -86,6 +87,7 @@ def test_pages_of_a_mapped_writer_are_shared(zk, f):
 
 
 def test_with_page_cache_pread_moves_on_after_the_lock_of_a_child(new_mount, zk):
+    """The daemon does not see cached reads, so it takes every pread for a jump, which gets the current version."""
     zk.create("/f", b"a1b1")
     zk.create("/lock")
     mount = new_mount(options=["page_cache"])

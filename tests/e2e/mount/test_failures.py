@@ -51,6 +51,7 @@ def test_connection_lost_and_found_again(bench, tap, new_mount, zk):
 @pytest.mark.parametrize("offline", ["stale", "error"])
 @pytest.mark.slow
 def test_no_server_for_longer_than_the_session(server, new_mount, zk, offline):
+    """Changes fail with EHOSTDOWN. Cached files stay readable, except with offline=error."""
     zk.create("/f", b"cached")
     mount = new_mount(options=[SHORT_SESSION, f"offline={offline}"])
     assert mount.read("f") == b"cached"

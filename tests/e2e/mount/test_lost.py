@@ -57,6 +57,7 @@ def test_conditional_set(mount, zk, lose):
 
 @pytest.mark.parametrize("is_applied", [False, True])
 def test_truncation_beside_the_lines_of_another_host(mount, zk, tap, is_applied):
+    """Emptying a log keeps the lines that another host appends meanwhile, even if the reply is lost."""
     def append():
         wait_for("the request has arrived", lambda: not is_applied or zk.get("/log")[0] == b"")
         for line in b"1\n", b"2\n":
@@ -166,6 +167,7 @@ def test_rmdir(mount, zk, lose):
 
 @pytest.mark.parametrize("is_applied", [False, True])
 def test_unlock_of_an_open_file_is_completed_after_a_long_outage(new_mount, tap, zk, is_applied):
+    """While NAME is open, rmdir of NAME.lock succeeds without a server, or SQLite would write on as the lock's holder."""
     zk.create("/db", b"rows")
     zk.create("/db.lock", None)
     mount = new_mount("impatient", hosts=tap.hosts, options=[SHORT_TIMEOUT])

@@ -82,6 +82,7 @@ def has_alias(tree):
 @pytest.mark.settings
 @pytest.mark.apache_ci
 def test_mv_is_exact_or_refused(bench, new_mount, zk):
+    """A moved subtree keeps its data, ACLs and sequential names, or the move fails and changes nothing."""
     mount = new_mount(options=["max_data=16384"])
     outcomes = Counter()
     for seed in range(SEEDS):

@@ -277,6 +277,7 @@ static void test_an_open_file_notices_other_bytes_under_the_same_zxid(void **sta
     close_session();
 }
 
+/* A file that waits to be reread is invalidated, so stat shows its old attributes only briefly. */
 static void test_the_kernel_loses_the_attributes_of_what_waits(void **state)
 {
     (void)state;

@@ -137,6 +137,7 @@ static void test_pages_are_used_once_the_kernel_has_been_told(void **state)
     handle_release(h);
 }
 
+/* With page_cache, stat shows a reader the size of the version that it is partway through. */
 static void test_size_is_kept_for_who_is_in_the_middle_of_an_old_version(void **state)
 {
     (void)state;
@@ -386,6 +387,7 @@ static void test_cached_reader_who_starts_over_or_asks_for_more_gets_the_present
     handle_release(mapped);
 }
 
+/* For 0.1 s after an open, fstat and read show the file as it was at the open. */
 static void test_first_read_gets_what_was_opened_unless_it_was_written_to_here(void **state)
 {
     (void)state;

@@ -202,6 +202,7 @@ static void test_close_of_an_unlinked_scratch_file_succeeds_after_a_failed_write
     assert_int_equal(close_file(&f), 0);
 }
 
+/* An edit in place and a local append are both stored, if the edit keeps the file's length. */
 static void test_edit_keeps_what_this_host_has_appended_and_nothing_else(void **state)
 {
     static const struct {

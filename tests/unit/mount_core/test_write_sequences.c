@@ -206,6 +206,8 @@ static void run_all_from(struct sequence s)
     }
 }
 
+/* A failed write discards the open file's bytes and fails its close, unless the file is truncated
+ * to 0 afterwards or is unlinked. An append works again after EFBIG. */
 static void test_sequences(void **state)
 {
     const enum file_kind *kind = *state;
