@@ -2,13 +2,14 @@
 server:
   enabled: true
   image: zkserver:0.8.0
-  # Voting members: 1, 3, 5 or 7. Change it by two at a time.
+  # The number of voters: 1, 3, 5 or 7. Change it by two at a time.
   replicas: 3
-  # Further members without a vote. A voter must become one before it is removed.
+  # The number of members without a vote. A voter must become an observer before you remove it.
   observers: 0
-  # For scaling by `helm template` or Argo CD: `replicas` before this step. No member then starts an empty tree, so a new ensemble needs 0.
+  # While you scale with `helm template` or Argo CD, set this to the previous value of `replicas`. No member then starts an empty
+  # tree, so a new ensemble needs 0.
   previousReplicas: 0
-  # Of each member. Kubernetes does not let these change later.
+  # The volume of each member. Kubernetes does not let you change these values later.
   storage:
     size: 10Gi
     className: ""
@@ -52,8 +53,8 @@ mount:
   hosts: ""
   # Options of zkfs(8), such as [ro] or [layout=dubbo]. allow_other and cache_dir= are always set.
   options: []
-  # The options acl=, uid=, gid=, umask= and session_timeout=, unless `options` has them. These survive a later file that replaces that list.
-  # gid= or umask= there overrides both gid and umask.
+  # The options acl=, uid=, gid=, umask= and session_timeout=, unless `options` has them. Unlike entries of that list, these
+  # values survive a later file that replaces it. gid= or umask= in `options` overrides both gid and umask.
   acl: []
   # The owner of the files. Pods that run as this user can write, and can run chmod, cp -p and tar -x.
   uid: ""

@@ -25,7 +25,6 @@ ENSEMBLE = {
     "docs/reference/rollouts.md": "web1",
     "docs/server/undo.md": "zk1",
     "docs/server/security.md": "admin",
-    "docs/reference/server-security.md": "admin",
     "docs/mount/security.md": "admin",
     "docs/upgrading.md": "web1",
     "docs/man/zkfs.8": "app",

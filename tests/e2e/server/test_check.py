@@ -181,8 +181,9 @@ def test_strict_commands_of_the_guide_pass_its_set_ups(findings, config, disk, w
 
     assert findings(config(SAFE), *read_options("docs/server/setup.md")) == []
     write_certificate("zk1")
-    (disk / "jaas.conf").write_text(dict(read_blocks("docs/server/security.md"))["text /etc/zkserver/jaas.conf"])
-    added = "".join(text for kind, text in read_blocks("docs/server/security.md") if kind == "ini >>/etc/zkserver/zoo.cfg")
+    blocks = read_blocks("docs/server/security.md")
+    (disk / "jaas.conf").write_text("".join(text for kind, text in blocks if kind.endswith("/jaas.conf")))
+    added = "".join(text for kind, text in blocks if kind == "ini >>/etc/zkserver/zoo.cfg")
     secured = config(SAFE + added.replace("/etc/zkserver", str(disk)))
     assert findings(secured, *read_options("docs/server/security.md")) == []
     assert findings(secured, *STRICT) == ["cleartext-login"]

@@ -120,7 +120,7 @@ static void test_F14_what_counts_as_a_write(void **state)
     }
 }
 
-/* ---- the table of docs/reference/members.md -------------------------------------------------- */
+/* ---- which operations count as a write ------------------------------------------------------- */
 
 enum operation { CREATE, SET_DATA, SET_ACL, DELETE, EXPIRE, OPERATIONS };
 
