@@ -9,9 +9,11 @@
 #include <unistd.h>
 
 #include "common/install_path.h"
+#include "common/redact.h"
 #include "common/spelling.h"
 #include "common/version.h"
 #include "common/xalloc.h"
+#include "client/auth_file.h"
 #include "cli/cli.h"
 #include "cli/command_table.h"
 #include "cli/interrupt.h"
@@ -50,8 +52,12 @@ static void report_unknown(const char *word, const char *name)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         spelling_offer(&s, names[i]);
     }
-    fprintf(stderr, "zkcli: unknown option %s", word);
-    if (s.best) {
+    char *shown = redact_value(word);
+    fprintf(stderr, "zkcli: unknown option %s", shown);
+    free(shown);
+    if (auth_file_is_meant(word)) {
+        fputs("; " AUTH_FILE_ADVICE, stderr);
+    } else if (s.best) {
         fprintf(stderr, "; did you mean -%s?", s.best);
     }
     fprintf(stderr, "\n%s", usage);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/properties.h"
+#include "common/redact.h"
 #include "cli/client_extra.h"
 #include "cli/command_table.h"
 #include "cli/data_file.h"
@@ -17,7 +18,9 @@ enum cli_status command_addauth(struct cli *cli, const struct command_args *args
     const char *scheme = args->operand[0];
     const char *auth = args->operand[1] ? args->operand[1] : "";
     struct answer *a = client_add_auth(&cli->client, scheme, auth);
-    enum cli_status status = cli_wait(cli, a, scheme);
+    char *shown = redact_value(scheme); /* It may be a whole line of an auth file. */
+    enum cli_status status = cli_wait(cli, a, shown);
+    free(shown);
     if (status == CLI_OK) {
         client_keep_auth(&cli->client, scheme, auth);
         answer_free(a);

@@ -15,6 +15,7 @@
 #include "common/byte_order_mark.h"
 #include "common/line_read.h"
 #include "common/log.h"
+#include "common/redact.h"
 #include "common/value_check.h"
 #include "common/xalloc.h"
 
@@ -210,13 +211,38 @@ static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, ch
     return err;
 }
 
+bool auth_file_is_meant(const char *option)
+{
+    static const char *const names[] = { "auth", "digest", "sasl", "login", "pass", "password" };
+    option += strspn(option, "-");
+    size_t len = strcspn(option, "=:");
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strlen(names[i]) == len && strncmp(option, names[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The path may be the login itself, as in auth_file=digest:USER:PASSWORD. */
+static char *describe_open_failure(const char *path, int err)
+{
+    if (err != -ENOENT || !strchr(path, ':') || !auth_file_is_meant(path)) {
+        return xasprintf("%s: %s", path, strerror(-err));
+    }
+    char *shown = redact_value(path);
+    char *error = xasprintf("%s: no such file; " AUTH_FILE_ADVICE, shown);
+    free(shown);
+    return error;
+}
+
 static int read_file(const char *path, bool is_checked, struct auth_list *out, char **error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | (is_checked ? O_NONBLOCK : 0));
     FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
     if (file == NULL) {
         int err = -errno;
-        *error = xasprintf("%s: %s", path, strerror(-err));
+        *error = describe_open_failure(path, err);
         if (fd >= 0) {
             close(fd);
         }

@@ -7,6 +7,7 @@
  * line. The file keeps passwords off the command line. Passwords are erased from memory when they
  * are freed.
  */
+#include <stdbool.h>
 #include <stddef.h>
 
 struct auth {
@@ -26,6 +27,10 @@ int auth_file_read(const char *path, struct auth_list *out, char **error);
 /* Reads the file like auth_file_read, but does not check its type and mode, so that `zkserver
  * verify --auth-file` also accepts a pipe. */
 int auth_file_read_unchecked(const char *path, struct auth_list *out, char **error);
+/* Whether an unknown option, such as auth=... or digest:..., seems to give a login on the command
+ * line. Its refusal then ends with AUTH_FILE_ADVICE. */
+bool auth_file_is_meant(const char *option);
+#define AUTH_FILE_ADVICE "put the login into a file, and name that with -o auth_file=FILE"
 void auth_list_add(struct auth_list *l, const char *scheme, const char *credentials);
 void auth_list_copy(struct auth_list *to, const struct auth_list *from);
 /* Erases and frees all entries, and leaves the list empty. */

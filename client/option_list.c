@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/redact.h"
 #include "common/spelling.h"
 #include "common/xalloc.h"
 
@@ -59,6 +60,21 @@ static char *store(struct security *s, const struct option *o, const char *value
     return error;
 }
 
+static char *describe_unknown(const struct spelling *s)
+{
+    char *shown = redact_value(s->typed);
+    char *error;
+    if (auth_file_is_meant(s->typed)) {
+        error = xasprintf("-o %s: there is no such option; " AUTH_FILE_ADVICE, shown);
+    } else if (s->best) {
+        error = xasprintf("-o %s: there is no such option; did you mean %s?", shown, s->best);
+    } else {
+        error = xasprintf("-o %s: there is no such option", shown);
+    }
+    free(shown);
+    return error;
+}
+
 static char *parse_option(struct security *s, char *text)
 {
     char *value = strchr(text, '=');
@@ -72,10 +88,7 @@ static char *parse_option(struct security *s, char *text)
         }
         spelling_offer(&spelling, options[i].name);
     }
-    if (spelling.best) {
-        return xasprintf("-o %s: there is no such option; did you mean %s?", text, spelling.best);
-    }
-    return xasprintf("-o %s: there is no such option", text);
+    return describe_unknown(&spelling);
 }
 
 char *option_list_parse(struct security *s, const char *list)

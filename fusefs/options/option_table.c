@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/auth_file.h"
 #include "common/assert.h"
 #include "common/buf.h"
+#include "common/redact.h"
 #include "common/spelling.h"
 #include "common/xalloc.h"
 
@@ -258,11 +260,18 @@ void option_table_offer(const struct option_row *rows, struct spelling *s)
 
 char *option_describe_unknown(const struct spelling *s)
 {
-    /* Any letter is one mistake away from any other. */
-    if (s->best == NULL || (s->best[0] == '-' && s->best[1] != '-')) {
-        return xasprintf("unknown option: %s; see --help", s->typed);
+    char *shown = redact_value(s->typed);
+    char *error;
+    if (auth_file_is_meant(s->typed)) {
+        error = xasprintf("unknown option: %s; " AUTH_FILE_ADVICE, shown);
+    } else if (s->best == NULL || (s->best[0] == '-' && s->best[1] != '-')) {
+        /* Any letter is one mistake away from any other. */
+        error = xasprintf("unknown option: %s; see --help", shown);
+    } else {
+        error = xasprintf("unknown option: %s; did you mean %s?", shown, s->best);
     }
-    return xasprintf("unknown option: %s; did you mean %s?", s->typed, s->best);
+    free(shown);
+    return error;
 }
 
 void option_table_help(const struct option_row *rows, struct buf *out)

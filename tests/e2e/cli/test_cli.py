@@ -305,6 +305,15 @@ def test_mistyped_option_gets_a_suggestion(zkcli):
         assert status == MISUSED and f"did you mean {suggestion}?" in err
 
 
+def test_refusals_repeat_no_password(zkcli):
+    login = "digest:bob:hunter2"
+    for words in ["-o", f"auth={login}"], ["-o", login], ["-o", f"auth_file={login}"], [f"--auth={login}"]:
+        status, _, err = zkcli(*words, "ls", "/")
+        assert status == MISUSED and "auth_file=FILE" in err and "hunter2" not in err, words
+    status, _, err = zkcli("addauth", login)
+    assert status != OK and "digest:..." in err and "hunter2" not in err
+
+
 def test_missing_chroot_is_named(zkcli, zkserver):
     status, _, err = zkcli("ls", "/", hosts=f"{zkserver.hosts}/nope")
     assert status == FAILED and "the chroot /nope, which must exist" in err

@@ -34,10 +34,10 @@ def test_mount_command_without_a_server(bench):
             mount -T {fstab} "$@" {point}; echo "$? $(grep -c ' {point} ' /proc/mounts)"
             umount -q {point}
         }}
-        try; try -f; try -N $$; try -o bogus; try -s -o bogus; try -s -o nosymfollow; try -o lazytime; true"""
+        try; try -f; try -N $$; try -o bogus; try -s -o bogus=hunter2; try -s -o nosymfollow; try -o lazytime; true"""
     done = with_mount_helpers(bench, story)
     assert done.stdout.splitlines() == ["0 1", "0 0", "1 0", "1 0", "0 1", "1 0", "1 0"], done.stderr
-    assert "ignoring an unknown option because of -s: bogus" in done.stderr
+    assert "ignoring an unknown option because of -s: bogus=...\n" in done.stderr
 
 
 def test_every_accepted_generic_option_mounts(bench, server):

@@ -200,6 +200,36 @@ static void test_ids_that_no_server_accepts_are_refused(void **state)
     refuse("zkfs a /mnt -o acl=digest:bob:fyVmFCpVbTJYrznoSu1koqYEdr0:r", "not the password");
 }
 
+static void test_refusals_repeat_no_password(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *line;
+        const char *said;
+    } cases[] = {
+        { "zkfs a /mnt -o auth=digest:bob:hunter2", "auth=...; put the login into a file" },
+        { "zkfs a /mnt -o auth=digest:bob:hunter2", "auth_file=FILE" },
+        { "zkfs a /mnt -o digest:bob:hunter2", "auth_file=FILE" },
+        { "zkfs a /mnt -o password=hunter2", "auth_file=FILE" },
+        { "zkfs a /mnt --auth=digest:bob:hunter2", "auth_file=FILE" },
+        { "zkfs a /mnt -o tls_password=hunter2", "unknown option: tls_password=..." },
+        { "zkfs a /mnt -o auth_file=digest:bob:hunter2", "digest:...: no such file" },
+        { "zkfs a /mnt -o acl=digest:bob:hunter2", "acl=digest:...: expected scheme:id:perms" },
+        { "zkfs a /mnt -o acl=auth:bob:hunter2:x", "acl=auth:...: expected scheme:id:perms" },
+        { "zkfs bob:hunter2@a:2181 /mnt", "...@a:2181: expected HOST" },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct mountd_options o;
+        char *error;
+        assert_true(parse(&o, cases[i].line, &error) < 0);
+        if (strstr(error, "hunter2") != NULL || strstr(error, cases[i].said) == NULL) {
+            fail_msg("\"%s\": the error is \"%s\"", cases[i].line, error);
+        }
+        free(error);
+        mountd_options_fini(&o);
+    }
+}
+
 static void test_help_and_version_need_nothing_else(void **state)
 {
     (void)state;
@@ -238,6 +268,7 @@ int main(void)
         cmocka_unit_test(test_auto_unmount_is_known_to_be_given),
         cmocka_unit_test(test_embedded),
         cmocka_unit_test(test_ids_that_no_server_accepts_are_refused),
+        cmocka_unit_test(test_refusals_repeat_no_password),
         cmocka_unit_test(test_as_a_mount_helper),
         cmocka_unit_test(test_help_and_version_need_nothing_else),
     };
