@@ -11,6 +11,7 @@
 
 #include "common/xalloc.h"
 #include "ctl/base/denial.h"
+#include "ctl/base/error_stream.h"
 #include "ctl/base/program.h"
 #include "ctl/core/words.h"
 
@@ -25,7 +26,7 @@ static void print_line(const struct buf *line)
     sigemptyset(&ttou);
     sigaddset(&ttou, SIGTTOU);
     sigprocmask(SIG_BLOCK, &ttou, &before);
-    fwrite(buf_head(line), 1, buf_readable(line), stderr);
+    error_stream_write(buf_head(line), buf_readable(line));
     sigprocmask(SIG_SETMASK, &before, NULL);
 }
 

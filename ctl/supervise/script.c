@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "ctl/base/error_stream.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
 #include "ctl/base/say.h"
@@ -30,7 +31,7 @@ static void drain(struct pollfd *pipe, struct buf *out, bool is_printed)
     if (count > 0) {
         out->len += (size_t)count;
         if (is_printed) {
-            (void)files_write(STDERR_FILENO, at, (size_t)count);
+            error_stream_write(at, (size_t)count);
         }
     } else if (count == 0) {
         close(pipe->fd);

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "ctl/base/error_stream.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "ctl/base/files.h"
+#include "ctl/base/program.h"
+#include "ctl/base/signals.h"
+
+static _Atomic pid_t limited_thread;
+static int64_t wait_ms = CTL_NEVER;
+static bool has_dropped;
+
+void error_stream_limit_waits(int64_t duration_ms)
+{
+    limited_thread = gettid();
+    wait_ms = duration_ms;
+}
+
+/* Writes at most PIPE_BUF bytes, and returns false if the reader has not taken them in time. A
+ * timer interrupts the write, because O_NONBLOCK would also affect the other processes that share
+ * standard error. */
+static bool write_in_time(const char *bytes, size_t len)
+{
+    int64_t deadline_ms = signals_after(wait_ms);
+    signals_limit_calls(deadline_ms);
+    do {
+        ssize_t count = write(STDERR_FILENO, bytes, len);
+        if (count >= 0) {
+            bytes += count;
+            len -= (size_t)count;
+        } else if (errno != EINTR) {
+            len = 0; /* waiting would not help */
+        }
+    } while (len > 0 && clock_boot_ms() < deadline_ms);
+    signals_limit_calls(CTL_NEVER);
+    return len == 0;
+}
+
+bool error_stream_announce_loss(void)
+{
+    /* The gap can begin in the middle of a line. */
+    static const char notice[] =
+        "\nzkfsctl: some output is missing, because standard error was not read for too long\n";
+    struct pollfd room = { .fd = STDERR_FILENO, .events = POLLOUT };
+    if (has_dropped && (wait_ms == CTL_NEVER || poll(&room, 1, 0) > 0)) {
+        has_dropped = !write_in_time(notice, strlen(notice));
+    }
+    return !has_dropped;
+}
+
+void error_stream_write(const void *bytes, size_t len)
+{
+    if (limited_thread != gettid()) {
+        (void)files_write(STDERR_FILENO, bytes, len);
+        return;
+    }
+    for (size_t done = 0; done < len && error_stream_announce_loss(); done += PIPE_BUF) {
+        size_t count = len - done < PIPE_BUF ? len - done : PIPE_BUF;
+        has_dropped = !write_in_time((const char *)bytes + done, count);
+    }
+}

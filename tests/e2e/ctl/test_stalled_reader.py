@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A follower whose standard error is a pipe that the test reads, or does not read."""
+import contextlib
+import fcntl
+import os
+
+import pytest
+
+from harness.waiting import wait_for
+
+NOTICE = b"some output is missing"
+# The reload's pipe can hold all of its output, so that the reload ends at once. The test makes the follower's pipe much smaller.
+LINES = 12000
+EXPECTED = "".join(f"{number}\n" for number in range(1, LINES + 1)).encode()
+PAGE = 4096
+
+
+@pytest.fixture
+def server_kind():
+    return "zkserver"
+
+
+class Log:
+    def __init__(self, ctl, mount):
+        self.ctl, self.mount, self.path, self.seen = ctl, mount, ctl.bench.path("log"), b""
+        os.mkfifo(self.path)
+        self.reader = os.open(self.path, os.O_RDONLY | os.O_NONBLOCK)
+        fcntl.fcntl(self.reader, fcntl.F_SETPIPE_SZ, PAGE)
+        mount.write("conf", b"v1\n")
+
+    def follow(self, *options):
+        reload = f"touch began; seq {LINES} >numbers; dd if=numbers bs=1M status=none >&2"
+        return self.ctl.start("follow", self.mount / "conf", "--timeout", 3, *options, "--", "sh", "-c", reload,
+                              prefix=["sh", "-c", 'exec "$@" 2>log', "sh"])
+
+    def read(self):
+        with contextlib.suppress(BlockingIOError):
+            self.seen += os.read(self.reader, PAGE)
+        return self.seen
+
+    def await_text(self, text):
+        wait_for(lambda: f"{text} after {self.seen[-200:]}", lambda: text in self.read())
+
+
+@pytest.fixture
+def log(ctl, mount):
+    made = Log(ctl, mount)
+    yield made
+    os.close(made.reader)
+
+
+def test_stalled_reader_does_not_stop_the_group_and_learns_of_the_gap(ctl, mount, log):
+    group = ["--group", mount / "rollout"]
+    log.follow(*group)
+    for value in "v2", "v3":
+        assert ctl.run("publish", "-", mount / "conf", *group, "--hosts", 1, stdin=value).returncode == 0
+    log.await_text(NOTICE)
+    mount.write("conf", b"v4")
+    log.await_text(EXPECTED)
+    assert log.seen.count(NOTICE) == 1
+
+
+@pytest.mark.thorough
+def test_once_leaves_the_group_before_it_waits_to_announce_the_gap(bench, mount, zk, log):
+    log.path.write_bytes(b"." * PAGE)
+    follower = log.follow("--group", mount / "rollout", "--once")
+    wait_for("the reload has begun", bench.path("began").exists)
+    wait_for("the follower has left", lambda: not zk.get_children("/rollout/hosts"))
+    assert b"state applied" in zk.get("/rollout/turns/1")[0] and follower.popen.poll() is None
+    log.await_text(NOTICE)
+    assert follower.wait() == 0
+
+
+@pytest.mark.thorough
+def test_reader_that_needs_longer_than_the_timeout_for_the_whole_output_loses_nothing(mount, log):
+    follower = log.follow("--group", mount / "rollout", "--once")
+    wait_for("the reader has everything", lambda: b": applied" in log.read() or NOTICE in log.seen, pause=0.3)
+    assert follower.wait() == 0 and EXPECTED in log.seen
+
+
+@pytest.mark.thorough
+def test_follower_without_a_group_waits_for_its_reader(bench, mount, zk, log):
+    """A follower in a group shares the pipe, and gives up on it. That shows that the timeout has passed."""
+    lone = log.follow("--once")
+    wait_for("the reload has begun", bench.path("began").exists)
+    log.follow("--group", mount / "rollout", "--once")
+    wait_for("the other follower has given up", lambda: zk.exists("/rollout/turns/1") and b"applied" in zk.get("/rollout/turns/1")[0])
+    assert lone.popen.poll() is None
+    log.await_text(f"\n{LINES}\n".encode())
