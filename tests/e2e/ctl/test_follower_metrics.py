@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from harness.bench import BIN
+from harness.bench import BIN, REPO
 from harness.waiting import wait_for
 
 SCRIPT = BIN / "zkfs-follower-metrics"
@@ -51,6 +51,17 @@ def test_group_without_hosts_counts_zero_and_the_cause_is_printed(bench, mount):
         done = collect(bench, mount / "conf", group)
         assert done.returncode == status and cause in done.stderr
         assert read_metrics(bench) == [f'zkfs_followers{{group="{group}"}} 0']
+
+
+def test_both_metrics_files_are_readable_under_a_strict_umask(bench, mount):
+    mount.write("conf", b"1")
+    bench.path("bin").mkdir()
+    # The example would otherwise query every mount of this machine.
+    bench.path("bin/findmnt").write_text(f'#!/bin/sh\n[ "$1" = --fstab ] || echo {mount.path}\n')
+    bench.path("bin/findmnt").chmod(0o755)
+    bench.sh(f"mkdir out; umask 077; PATH=$PWD/bin:{BIN}:$PATH; {SCRIPT} out {mount / 'conf'} {mount / 'rollout'} && "
+             f"{REPO}/examples/prometheus/zkfs-metrics out")
+    assert [file.stat().st_mode & 0o777 for file in bench.path("out").iterdir()] == [0o644, 0o644]
 
 
 def test_missing_zkfsctl_is_an_error(bench):
