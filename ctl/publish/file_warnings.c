@@ -92,16 +92,20 @@ static void warn_of_mode(struct warnings *w, mode_t mode, struct readers readers
         return;
     }
     const char *verb = w->use == WARNINGS_AFTER_CHANGE ? "has" : "would have";
-    const char *advice = "";
-    if (w->use == WARNINGS_REFUSAL) {
-        advice = "; if the content is meant to be public, run `chmod a+r` on the source";
-    }
     if (readers.kind == before.kind) {
+        /* chgrp cannot mend a file that the refusal has kept from being created. */
+        const char *remedy = w->use == WARNINGS_REFUSAL
+                                 ? "give --mode 600, and then use chgrp and `chmod g+r`"
+                                 : "use chgrp";
         warnings_say(w,
                      "the new file %s %s readers in group %u, although its source has group %u; to "
-                     "protect a secret, use chgrp on a mount with -o posix%s",
-                     o->path, verb, (unsigned)readers.group, (unsigned)before.group, advice);
+                     "protect a secret, %s on a mount with -o posix",
+                     o->path, verb, (unsigned)readers.group, (unsigned)before.group, remedy);
     } else {
+        const char *advice = "";
+        if (w->use == WARNINGS_REFUSAL) {
+            advice = "; if the content is meant to be public, run `chmod a+r` on the source";
+        }
         warnings_say(w,
                      "the new file %s %s mode %03o, although its source has mode %03o; to keep a "
                      "new file private, give --mode on a mount with -o posix%s",

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What zkfsctl publish says about a change, before it with --dry-run and after it."""
+import functools
 import os
 import re
 
@@ -340,6 +341,23 @@ def test_strict_advises_chmod_for_a_source_from_mktemp(bench, ctl, mount, zk):
     assert is_refused(ctl, zk, "run `chmod -R a+rX` on the source", "source", mount / "conf")
     bench.sh("chmod a+r file && chmod -R a+rX source")
     assert is_accepted(ctl, "file", mount / "file") and is_accepted(ctl, "source", mount / "conf")
+
+
+def test_strict_gives_a_remedy_that_works_for_a_key_of_another_group(request, bench, ctl, new_mount, zk):
+    request.addfinalizer(functools.partial(os.umask, os.umask(0o027)))
+    mount = new_mount(options=["posix"])
+    bench.sh("mkdir -m 755 site && echo 1 >site/key && chgrp 4001 site/key && chmod 640 site/key")
+    assert is_refused(ctl, zk, "run `chmod g-r,o-r` on each such file", "site", mount / "site")
+    assert is_refused(ctl, zk, "give --mode 600, and then use chgrp", "site/key", mount / "key")
+    for words in ("site", mount / "site"), ("site/key", mount / "key"):
+        assert "a+r" not in ctl.run("publish", *words, "--strict").stderr
+    plain = new_mount("plain", options=["umask=027"])
+    assert is_refused(ctl, zk, "on a mount with -o posix", "site", plain / "site"), "no copy helps on a mount that stores no modes"
+    bench.sh("cp -a site copy && chmod g-r,o-r copy/key")
+    assert is_accepted(ctl, "copy", mount / "site") and is_accepted(ctl, "site/key", mount / "key", "--mode", 600)
+    bench.sh("chgrp 4001 mnt/site/key mnt/key && chmod g+r mnt/site/key mnt/key && echo 2 >site/key")
+    assert is_accepted(ctl, "site", mount / "site") and is_accepted(ctl, "site/key", mount / "key")
+    assert [(key.stat().st_gid, key.stat().st_mode & 0o777) for key in (mount / "site/key", mount / "key")] == [(4001, 0o640)] * 2
 
 
 def test_strict_accepts_what_gets_no_warning(bench, ctl, mount, zk):
