@@ -91,6 +91,20 @@ def test_note_of_an_interrupted_rollout_does_not_count_when_the_value_returns(be
     assert group.publish("v2", "--tolerate", 1).returncode == 0
 
 
+def test_note_leaves_out_what_the_host_has_reported(bench, ctl, mount, zk):
+    """A script's output can be secret, and the note gets the publisher's ACL."""
+    group = Group(ctl, mount).start(3)
+    group.mark("waits", "h1", "h2")
+    group.mark("sick", "h0")
+    bench.path("value").write_text("v2\n")
+    publisher = ctl.start(*group.words("value"), "--tolerate", 1)
+    wait_for("the hold has ended", lambda: b"state refused" in group.turn(zk))
+    header, _, message = zk.get("/rollout/tolerated/h0")[0].partition(b"\n\n")
+    assert b"state failed" in header and message == b"" and b"verify exited" in group.turn(zk)
+    group.unmark("waits", "h1", "h2")
+    assert publisher.wait() == 0
+
+
 def test_tolerance_needs_a_group(ctl, mount):
     done = ctl.run("publish", "-", mount / "conf", "--tolerate", 1, stdin="x")
     assert done.returncode == 2 and "--tolerate needs --group" in done.stderr
@@ -110,6 +124,20 @@ def test_failure_counts_after_its_host_and_the_publisher_are_killed(bench, ctl, 
     group.unmark("waits", *others)
     done = group.publish("bad", "--tolerate", 1)
     assert (done.returncode, group.ran("bad"), zk.get("/conf")[0]) == (1, 2, b"v1\n") and "h0 failed: it has left" in done.stdout
+
+
+def test_host_that_dies_in_its_turn_is_printed_once(bench, ctl, mount):
+    group = Group(ctl, mount).start(3)
+    group.mark("waits", "h1", "h2")
+    group.mark("hangs", "h0")
+    bench.path("value").write_text("v2\n")
+    publisher = ctl.start(*group.words("value"), "--tolerate", 1)
+    wait_for("the first host reloads", lambda: group.ran("v2") == 1)
+    group.followers["h0"].signal(signal.SIGKILL)
+    group.followers["h0"].wait()
+    group.unmark("hangs", "h0")
+    group.unmark("waits", "h1", "h2")
+    assert publisher.wait() == 0 and publisher.log().count("h0 failed") == 1, publisher.log()
 
 
 @pytest.mark.thorough

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfs-publish-waves, with one follower in each of three waves."""
 import os
+import re
 import signal
 
 import pytest
 
-from harness.bench import BIN
+from harness.bench import BIN, REPO
 from harness.ctl import ZKFSCTL
 from harness.publishing import make
 from harness.waiting import TIMEOUT, wait_for
@@ -124,6 +125,16 @@ def test_sick_host_does_not_bring_the_abandoned_value_back(bench, waves):
     bench.path("sick-west").touch()
     assert waves.run("v1") == (1, "v1", "v1", "v1") and "not every host of wave west" in waves.said
     assert waves.installed() == ["v1", "v1", "v2"]
+    assert "a larger --tolerate" in waves.said and "--retry" in waves.said.splitlines()[-1]
+
+
+def test_script_of_the_manual_page_notices_a_dead_canary(ctl, mount, waves):
+    page = (REPO / "docs/man/zkfs-publish-waves.1").read_text()
+    script = re.search(r"^dir=.*?(?=^\.Ed)", page, re.M | re.S)[0].replace("/mnt/zk", str(mount.path))
+    assert waves.start().run("v2", script.replace("sleep 600", "")) == (0, "v2", "v2", "v2")
+    dies = f"kill {ctl.started[0].pid}; while [ -e $dir/rollout/hosts/canary ]; do sleep 0.05; done"
+    assert waves.run("v3", script.replace("sleep 600", dies).replace("--timeout 60", "--timeout 1")) == (1, "v2", "v2", "v2")
+    assert "publishing to wave east" not in waves.said
 
 
 def test_hangup_while_the_waves_go_back_says_how_to_finish(bench, waves):

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A seeded simulation of `zkfsctl publish --tolerate`. The simulated publisher runs
- * core/tolerance.c and core/census.c, and the simulated hosts run core/follow_sm.c. Each read or
- * write of a file is a separate step, and any host or the publisher can be killed between two
- * steps. */
+/* A seeded simulation of `zkfsctl publish --tolerate`, and of a rollback without that option. The
+ * simulated publisher runs core/tolerance.c and core/census.c, and the simulated hosts run
+ * core/follow_sm.c. Each read or write of a file is a separate step, and any host or the publisher
+ * can be killed between two steps. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -21,13 +21,19 @@
 enum { SEEDS = 300, HOSTS_MAX = 10, TURNS_MAX = 3, CHAOS_STEPS = 1500, STEPS_MAX = 100000 };
 enum { UNLOCKED = -1, PUBLISHER = HOSTS_MAX };
 
-static const char version[] = "new";
+static const char new_version[] = "new";
+static const char previous_version[] = "previous";
 
 struct host {
     char name[8];
     bool is_up, is_listed;
-    bool refuses, fails;
-    bool has_run, has_applied;
+    bool refuses, fails; /* these apply to the new version */
+    bool is_stuck;       /* every reload fails */
+    bool boots_slowly;   /* it starts on the new version, and reports a failure without a turn */
+    bool has_run;
+    bool has_failed_turn; /* it has begun a turn with the new version, and recorded no success */
+    bool has_failed_previous;
+    const char *loaded; /* the version that the service runs, or NULL */
     int turn; /* the index of the file in GROUP/turns that the host has locked, or UNLOCKED */
     struct follow sm;
     struct report listed; /* GROUP/hosts/NAME */
@@ -40,6 +46,9 @@ struct world {
     uint64_t seed;
     struct prng random;
     int host_count, parallel;
+    const char *version; /* the version that is published */
+    bool is_previous_deadly;
+    int holds_ended;
     struct host hosts[HOSTS_MAX];
     struct report turns[TURNS_MAX];
     int lockers[TURNS_MAX];
@@ -88,7 +97,7 @@ static enum follow_event check_turns(const struct world *w, const struct host *h
     *outcome = h->sm.report;
     for (int i = 0; i < w->parallel; i++) {
         bool is_vacant = i == h->turn || w->lockers[i] == UNLOCKED;
-        if (report_holds_version(&w->turns[i], is_vacant, version, outcome)) {
+        if (report_holds_version(&w->turns[i], is_vacant, outcome->version, outcome)) {
             return outcome->state == REPORT_HELD ? FOLLOW_ON_HELD : FOLLOW_ON_REJECTED;
         }
     }
@@ -103,6 +112,46 @@ static enum follow_event review_hold(const struct world *w, const struct host *h
         }
     }
     return FOLLOW_ON_NONE;
+}
+
+static const char *version_of(const struct host *h)
+{
+    return strcmp(h->sm.report.version, new_version) == 0 ? new_version : previous_version;
+}
+
+/* Finds out whether all other hosts run the version that has failed on `h`. A real follower
+ * overlooks the hosts that are down, for which the bounds of these tests do not hold. */
+static enum follow_event survey(const struct world *w, const struct host *h)
+{
+    for (int i = 0; i < w->host_count; i++) {
+        if (&w->hosts[i] != h && w->hosts[i].loaded != version_of(h)) {
+            return FOLLOW_ON_NONE;
+        }
+    }
+    return w->host_count > 1 ? FOLLOW_ON_OK : FOLLOW_ON_NONE;
+}
+
+static enum follow_event prepare(struct host *h)
+{
+    bool is_new = version_of(h) == new_version;
+    if (is_new && h->boots_slowly) {
+        h->loaded = new_version;
+        return FOLLOW_ON_UNVERIFIED;
+    }
+    if (h->loaded == version_of(h)) {
+        return FOLLOW_ON_SAME;
+    }
+    return is_new && h->refuses ? FOLLOW_ON_REJECTED : FOLLOW_ON_OK;
+}
+
+static enum follow_event install(const struct world *w, struct host *h)
+{
+    bool is_new = version_of(h) == new_version;
+    bool fails = h->is_stuck || (is_new ? h->fails : w->is_previous_deadly);
+    h->has_run = true;
+    h->has_failed_previous = h->has_failed_previous || (fails && !is_new);
+    h->loaded = fails ? NULL : version_of(h);
+    return fails ? FOLLOW_ON_REJECTED : FOLLOW_ON_OK;
 }
 
 /* Simulates the operation that the host's state machine requests in its current state, and returns
@@ -120,32 +169,31 @@ static enum follow_event perform(struct world *w, struct host *h, struct report 
         return FOLLOW_ON_OK;
     case FOLLOW_READ:
     case FOLLOW_READ_IN_TURN:
-        if (h->sm.report.version[0]) {
+        if (strcmp(h->sm.report.version, w->version) == 0) {
             return FOLLOW_ON_SAME;
         }
-        strcpy(detail->message, version);
+        strcpy(detail->message, w->version);
         return FOLLOW_ON_NEW;
     case FOLLOW_PREPARE:
-        if (h->has_applied) {
-            return FOLLOW_ON_SAME;
-        }
-        return h->refuses ? FOLLOW_ON_REJECTED : FOLLOW_ON_OK;
+    case FOLLOW_PREPARE_IN_TURN:
+        return prepare(h);
     case FOLLOW_CHECK_TURNS:
         return check_turns(w, h, detail);
     case FOLLOW_REVIEW_HOLD:
         return review_hold(w, h);
     case FOLLOW_BEGIN_TURN:
         w->turns[h->turn] = h->sm.report;
+        h->has_failed_turn = h->has_failed_turn || version_of(h) == new_version;
         return FOLLOW_ON_OK;
     case FOLLOW_INSTALL:
-        h->has_run = true;
-        h->has_applied = !h->fails;
-        return h->fails ? FOLLOW_ON_REJECTED : FOLLOW_ON_OK;
+        return install(w, h);
     case FOLLOW_END_TURN:
         w->turns[h->turn] = h->sm.turn;
+        h->has_failed_turn = h->has_failed_turn && h->loaded != new_version;
         unlock_turn(w, h);
         return FOLLOW_ON_OK;
     case FOLLOW_SURVEY:
+        return survey(w, h);
     case FOLLOW_FIND_OUTDATED:
         return FOLLOW_ON_NONE;
     case FOLLOW_INSPECT:
@@ -176,7 +224,7 @@ static void step_host(struct world *w, struct host *h)
 static void read_hosts(struct world *w)
 {
     census_fini(&w->census);
-    census_init(&w->census, version);
+    census_init(&w->census, w->version);
     for (int i = 0; i < w->host_count; i++) {
         if (w->hosts[i].is_listed) {
             census_add_host(&w->census, w->hosts[i].name, &w->hosts[i].listed);
@@ -207,6 +255,9 @@ static enum publisher_state decide(struct world *w)
             census_add_tolerated(&w->census, w->hosts[i].name);
         }
     }
+    if (w->tolerance.is_implicit && !w->tolerance.is_restoring) {
+        return w->census.counts.pending == 0 ? FINISHED : READ_HOSTS;
+    }
     enum tolerance_step step = tolerance_next_step(&w->tolerance, &w->census, w->host_count);
     if (step == TOLERANCE_FINISH) {
         return FINISHED;
@@ -224,6 +275,7 @@ static enum publisher_state end_hold(struct world *w)
     }
     if (w->publisher == RELEASE) {
         w->turns[turn].state = REPORT_REFUSED;
+        w->holds_ended++;
         w->lockers[turn] = UNLOCKED;
         return READ_HOSTS;
     }
@@ -234,7 +286,7 @@ static enum publisher_state end_hold(struct world *w)
         return READ_HOSTS;
     }
     w->lockers[turn] = PUBLISHER;
-    return NOTE;
+    return w->tolerance.is_implicit ? RELEASE : NOTE;
 }
 
 static void step_publisher(struct world *w)
@@ -268,7 +320,7 @@ static void restart_publisher(struct world *w)
 
 static void init_world(struct world *w, uint64_t seed)
 {
-    *w = (struct world){ .seed = seed };
+    *w = (struct world){ .seed = seed, .version = new_version };
     prng_init(&w->random, seed);
     w->host_count = 1 + pick(w, HOSTS_MAX);
     w->parallel = 1 + pick(w, TURNS_MAX);
@@ -330,6 +382,43 @@ static enum tolerance_verdict run_world(struct world *w, bool crashes_hosts)
     return verdict;
 }
 
+/* Publishes a version without --tolerate, and runs until the publisher stops waiting. */
+static void publish(struct world *w, const char *version, bool crashes_hosts)
+{
+    w->version = version;
+    w->publisher = READ_HOSTS;
+    for (int i = 0; w->publisher != FINISHED; i++) {
+        struct host *h = &w->hosts[pick(w, w->host_count)];
+        CHECK(w, i < STEPS_MAX);
+        if (!h->is_up && pick(w, 40) == 0) {
+            start_host(h);
+        } else if (crashes_hosts && i < CHAOS_STEPS && pick(w, 200) == 0) {
+            crash_host(w, h);
+        }
+        step_world(w);
+    }
+}
+
+/* Publishes the new version to hosts that run the previous one, and then takes it back. */
+static void publish_and_roll_back(struct world *w, bool crashes_hosts)
+{
+    w->tolerance = (struct tolerance){ .is_implicit = true };
+    w->version = previous_version;
+    for (int i = 0; i < w->host_count; i++) {
+        w->hosts[i].loaded = previous_version;
+        while (w->hosts[i].sm.state != FOLLOW_IDLE) {
+            step_host(w, &w->hosts[i]);
+        }
+    }
+    read_hosts(w);
+    tolerance_note_previous(&w->tolerance, &w->census);
+    publish(w, new_version, crashes_hosts);
+    tolerance_begin_restore(&w->tolerance, &w->census);
+    publish(w, previous_version, crashes_hosts);
+    census_fini(&w->census);
+    tolerance_fini(&w->tolerance);
+}
+
 static struct world world;
 
 static void test_version_that_fails_everywhere_runs_on_at_most_parallel_plus_k_hosts(void **state)
@@ -367,7 +456,7 @@ static void test_good_version_is_accepted_if_few_enough_hosts_are_sick(void **st
         bool is_tolerable = sick <= w->tolerance.limit && 2 * sick < w->host_count;
         CHECK(w, run_world(w, false) == (is_tolerable ? TOLERANCE_ACCEPTED : TOLERANCE_REJECTED));
         for (int i = sick; is_tolerable && i < w->host_count; i++) {
-            CHECK(w, w->hosts[i].has_applied);
+            CHECK(w, w->hosts[i].loaded == new_version);
         }
     }
 }
@@ -386,24 +475,73 @@ static void test_crashes_leave_no_hold_that_the_publisher_overlooks(void **state
     }
 }
 
+static void test_rollback_reaches_every_healthy_host_before_the_publisher_ends(void **state)
+{
+    (void)state;
+    struct world *w = &world;
+    int holds_ended = 0;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        init_world(w, seed);
+        for (int i = pick(w, 3); i >= 0; i--) {
+            w->hosts[pick(w, w->host_count)].is_stuck = true;
+        }
+        publish_and_roll_back(w, false);
+        for (int i = 0; i < w->host_count; i++) {
+            CHECK(w, w->hosts[i].is_stuck || w->hosts[i].loaded == previous_version);
+        }
+        holds_ended += w->holds_ended;
+    }
+    assert_true(holds_ended > SEEDS / 10);
+}
+
+static void test_deadly_previous_version_costs_at_most_parallel_healthy_hosts(void **state)
+{
+    (void)state;
+    struct world *w = &world;
+    int runs_at_bound = 0;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        init_world(w, seed);
+        w->is_previous_deadly = true;
+        for (int i = 0; i < w->host_count; i++) {
+            w->hosts[i].is_stuck = pick(w, 5) == 0;
+            w->hosts[i].boots_slowly = pick(w, 4) == 0;
+        }
+        publish_and_roll_back(w, seed % 2 == 0);
+        for (int i = 0; i < CHAOS_STEPS; i++) {
+            step_world(w);
+        }
+        int lost = 0;
+        for (int i = 0; i < w->host_count; i++) {
+            lost += w->hosts[i].has_failed_previous && !w->hosts[i].has_failed_turn;
+        }
+        CHECK(w, lost <= w->parallel);
+        runs_at_bound += w->holds_ended > 0 && lost == w->parallel;
+    }
+    assert_true(runs_at_bound > 0);
+}
+
 /* ---- single decisions ------------------------------------------------------------------------ */
 
 /* Builds a census with one host for each character of `letters`. The character gives the host's
  * state: p (pending), i (installing), a (applied), r (refused), f (failed) or h (held). Each failed
- * host also gets a record of its failure in GROUP/turns. */
+ * host also gets a record of its failure in GROUP/turns. Two more characters stand for failed hosts
+ * that hold nobody: l has failed last, so that its record says "refused", and c has no record,
+ * because its file was changed locally. */
 static struct census take_census(const char *letters)
 {
     static const char known[] = "..piarfh";
     struct census c;
-    census_init(&c, version);
+    census_init(&c, new_version);
     for (int pass = 0; pass < 2; pass++) {
         for (int i = 0; letters[i]; i++) {
-            struct report r = { .state = (enum report_state)(strchr(known, letters[i]) - known) };
-            strcpy(r.version, version);
+            const char *at = strchr(known, letters[i]);
+            struct report r = { .state = at ? (enum report_state)(at - known) : REPORT_FAILED };
+            strcpy(r.version, new_version);
             snprintf(r.host, sizeof(r.host), "h%d", i);
             if (pass == 0) {
                 census_add_host(&c, r.host, &r);
-            } else if (r.state == REPORT_FAILED) {
+            } else if (r.state == REPORT_FAILED && letters[i] != 'c') {
+                r.state = letters[i] == 'l' ? REPORT_REFUSED : REPORT_FAILED;
                 census_add_turn(&c, "1", &r);
             }
         }
@@ -426,6 +564,8 @@ static void test_decisions_about_a_new_value(void **state)
         { "aafih", 1, 0, TOLERANCE_WAIT, TOLERANCE_TIMED_OUT },
         { "aaarr", 1, 0, TOLERANCE_FINISH, TOLERANCE_REJECTED },
         { "aarr", 9, 0, TOLERANCE_FINISH, TOLERANCE_REJECTED },
+        { "aapp", 9, 0, TOLERANCE_WAIT, TOLERANCE_TIMED_OUT }, /* half of the hosts are too few */
+        { "afffpp", 9, 0, TOLERANCE_FINISH, TOLERANCE_REJECTED },
         { "rpppp", 2, 0, TOLERANCE_WAIT, TOLERANCE_REJECTED },
         { "aaapp", 2, 0, TOLERANCE_WAIT, TOLERANCE_ACCEPTED },
         { "aaapp", 1, 0, TOLERANCE_WAIT, TOLERANCE_TIMED_OUT },
@@ -463,14 +603,56 @@ static void test_decisions_during_a_rollback(void **state)
     }
 }
 
+static void test_decisions_during_a_rollback_without_tolerate(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *previous, *rejected, *restored;
+        enum tolerance_step step;
+    } cases[] = {
+        { "aaa", "faa", "fhh", TOLERANCE_END_HOLD },
+        { "faa", "faa", "fhh", TOLERANCE_END_HOLD }, /* the host was stuck before */
+        { "aap", "laa", "fhh", TOLERANCE_END_HOLD },
+        { "aaa", "faa", "fih", TOLERANCE_WAIT },
+        { "aaa", "faa", "chh", TOLERANCE_WAIT },   /* the hold has just ended */
+        { "aaa", "faa", "hfh", TOLERANCE_FINISH }, /* another host has failed */
+        { "aaa", "caa", "fhh", TOLERANCE_FINISH },
+        { "aaa", "raa", "fhh", TOLERANCE_FINISH },
+        { "aaa", "fhh", "fha", TOLERANCE_FINISH }, /* there is nothing to undo */
+        /* In the rest, the hosts had not applied the previous value. */
+        { "fha", "faa", "fhh", TOLERANCE_FINISH },
+        { "fpa", "faa", "fhh", TOLERANCE_FINISH },
+        { "ccc", "faa", "fhh", TOLERANCE_FINISH },
+        { "", "faa", "fhh", TOLERANCE_FINISH },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct tolerance t = { .is_implicit = true };
+        struct census c = take_census(cases[i].previous);
+        tolerance_note_previous(&t, &c);
+        census_fini(&c);
+        c = take_census(cases[i].rejected);
+        tolerance_begin_restore(&t, &c);
+        c = take_census(cases[i].restored);
+        assert_int_equal(tolerance_next_step(&t, &c, 0), cases[i].step);
+        t.is_denied = true;
+        assert_int_equal(tolerance_next_step(&t, &c, 0),
+                         c.counts.pending > 0 ? TOLERANCE_WAIT : TOLERANCE_FINISH);
+        census_fini(&c);
+        tolerance_fini(&t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_version_that_fails_everywhere_runs_on_at_most_parallel_plus_k_hosts),
         cmocka_unit_test(test_good_version_is_accepted_if_few_enough_hosts_are_sick),
         cmocka_unit_test(test_crashes_leave_no_hold_that_the_publisher_overlooks),
+        cmocka_unit_test(test_rollback_reaches_every_healthy_host_before_the_publisher_ends),
+        cmocka_unit_test(test_deadly_previous_version_costs_at_most_parallel_healthy_hosts),
         cmocka_unit_test(test_decisions_about_a_new_value),
         cmocka_unit_test(test_decisions_during_a_rollback),
+        cmocka_unit_test(test_decisions_during_a_rollback_without_tolerate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
