@@ -62,7 +62,10 @@ def test_first_publication_tests_the_verification(bench, recipes):
     assert recipes.ctl.lines("web1") == recipes.ctl.lines("web2") == ["port=80"]
     bench.path("corrected").touch()
     assert recipes.run("publish-first").returncode == 0
-    assert recipes.ctl.lines("web1") == recipes.ctl.lines("web2") == ["port=80", "# Published with zkfsctl."]
+    first, comment = recipes.ctl.lines("web1")
+    assert recipes.ctl.lines("web2") == [first, comment] and first == "port=80" and comment.startswith("# Published with zkfsctl on ")
+    bench.path("corrected").unlink()
+    assert recipes.run("publish-first").returncode == 1, "each run tests the followers again"
 
 
 def test_result_of_wait_as_json_keeps_the_status(recipes):
