@@ -10,6 +10,4 @@ description: Deploys ZooKeeper servers, zkfs mounts and configuration followers,
 repository: ""
 license: [Apache-2.0]
 tags: [infrastructure, linux, zookeeper]
-dependencies:
-  community.crypto: ">=2.0.0"
 build_ignore: [.ansible-lint, "*__pycache__*"]

@@ -12,4 +12,5 @@ class ActionModule(ControllerAction):
         hosts = self.read_hosts(variables)
         check_inventory(hosts)
         outside = [host.name for host in hosts if host.name not in variables["ansible_play_hosts_all"]]
-        return {"addresses": list_addresses(hosts), "outside": outside}
+        directories = {host.name: {"data_dir": host.data_dir, "log_dir": host.log_dir} for host in hosts if host.is_server}
+        return {"addresses": list_addresses(hosts), "subtree": hosts[0].shared.subtree, "directories": directories, "outside": outside}

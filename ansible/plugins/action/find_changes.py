@@ -15,7 +15,7 @@ class ActionModule(ControllerAction):
     def compute(self, variables: Variables) -> dict[str, Any]:
         part, state, plan = self._task.args["part"], variables["zkfs_found"]["host"], variables["zkfs_plan"]
         host = self.read_host(variables, variables["inventory_hostname"])
-        secrets = self.read_secrets([host])
+        secrets = self.open_store(host.shared.secrets).read_secrets([host])
         # Only with --check are the new passwords still missing.
         missing = secrets.passwords.list_missing()
         require(self._task.check_mode or not missing, "A password has disappeared during the run.")
@@ -25,4 +25,4 @@ class ActionModule(ControllerAction):
             changes = find_server_changes(host, state, secrets, plan, packages)
         else:
             changes = find_client_changes(host, state, secrets, plan, packages, int(self._task.args["gid"]))
-        return {"part": part, **changes, **find_record_changes(host, state, secrets, plan)}
+        return {**changes, **find_record_changes(host, state, secrets, plan)}

@@ -4,10 +4,12 @@ from __future__ import annotations
 import datetime
 from typing import Any
 
-from ..plugin_utils.controller import ControllerAction, Variables, list_members, list_release
-from ..plugin_utils.errors import join, require
+from ansible.utils.display import Display
+
+from ..plugin_utils.controller import ControllerAction, Variables, list_inventory_directories, list_members, list_release
+from ..plugin_utils.errors import require
 from ..plugin_utils.plan import Survey, make_plan
-from ..plugin_utils.settings import check_inventory
+from ..plugin_utils.settings import check_inventory, warn_of_unknown_variables
 
 
 class ActionModule(ControllerAction):
@@ -20,8 +22,11 @@ class ActionModule(ControllerAction):
         in_run = set(states)
         states.update((result["item"], result["host"]) for result in variables["zkfs_found_outside"].get("results", []) if "host" in result)
         releases = {directory: list_release(directory) for directory in {host.packages for host in hosts if host.name in in_run}}
-        survey = Survey(hosts, list_members(variables), in_run, states, releases)
-        plan = make_plan(survey, self.read_secrets(hosts), datetime.datetime.now(datetime.timezone.utc))
-        if kept := plan["kept_certificates"]:
-            plan["warnings"] = [f"Run the playbook again. {join(kept)} get their new certificates once all hosts trust the new CA."]
+        store = self.open_store(hosts[0].shared.secrets)
+        survey = Survey(hosts, list_members(variables), in_run, states, releases, store.describe(list_inventory_directories(variables)))
+        plan = make_plan(survey, store.read_secrets(hosts), datetime.datetime.now(datetime.timezone.utc))
+        names = {*variables, *(key for host in hosts for key in variables["hostvars"][host.name])}
+        plan["notes"] += warn_of_unknown_variables(names - self.options.keys())
+        for note in plan["notes"]:
+            Display().warning(note)
         return plan

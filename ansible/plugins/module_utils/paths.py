@@ -8,6 +8,7 @@ AUTHORITY_LINE = "# authority: "
 SERVER_DIRECTORY = "/etc/zkserver"
 CLIENT_DIRECTORY = "/etc/zkfs"
 UNIT_DIRECTORY = "/etc/systemd/system"
+# This is the data directory of the packages, and the default of zkserver_data_dir.
 DATA_DIRECTORY = "/var/lib/zkserver"
 CONFIG = f"{SERVER_DIRECTORY}/zoo.cfg"
 CLIENT_PORT = 2281
@@ -17,6 +18,10 @@ STATE_DIRECTORY = "/var/lib/zkfs-hosts"
 LOGINS = f"{STATE_DIRECTORY}/logins"
 # This file says that an ensemble has existed, so that empty servers must not found another.
 FORMED = f"{STATE_DIRECTORY}/formed"
+# This file has fingerprints of the passwords and CAs that are being replaced.
+RETIRING = f"{STATE_DIRECTORY}/retiring"
+# This directory has copies of the host's own files, from before the playbook or a follower replaced them.
+ORIGINALS = f"{STATE_DIRECTORY}/originals"
 
 
 def stamp_of(unit: str) -> str:
@@ -26,3 +31,6 @@ def stamp_of(unit: str) -> str:
 
 def tls_options(directory: str) -> str:
     return f"tls,tls_ca={directory}/ca.pem,tls_cert={directory}/host.pem"
+
+
+ADMIN_OPTIONS = f"{tls_options(SERVER_DIRECTORY)},auth_file={SERVER_DIRECTORY}/admin.auth"

@@ -9,9 +9,10 @@ import socket
 import time
 from typing import Any, Callable
 
-from .paths import CLIENT_PORT, CONFIG, DATA_DIRECTORY, SERVER_DIRECTORY, tls_options
+from .paths import CLIENT_PORT, CONFIG, SERVER_DIRECTORY, tls_options
 
-DATABASE = f"{DATA_DIRECTORY}/version-2"
+# Every module that reads the server has these options.
+DIRECTORY_OPTIONS = {"data_dir": {"type": "str", "required": True}, "log_dir": {"type": "str", "required": True}}
 # A member that keeps losing its leader passes some probes, so the other members must pass this many probes in a row. The wait
 # gives up after a few broken series, because a long wait would otherwise see a lucky one.
 STEADY_PROBES = 20
@@ -39,18 +40,24 @@ def read_members(path: str) -> dict[str, str]:
     return dict(re.findall(r"^server\.(\d+)=([^:\n]+)", read_text(path), re.MULTILINE))
 
 
-def read_disk() -> dict[str, Any]:
+def list_zxids(directory: str) -> list[int]:
+    """Returns the zxids in the names of the logs and snapshots in a data directory or a log directory."""
+    names = [re.match(r"(?:log|snapshot)\.([0-9a-f]+)", name) for name in list_directory(f"{directory}/version-2")]
+    return [int(name[1], 16) for name in names if name]
+
+
+def read_disk(module: Any) -> dict[str, Any]:
     """The file names tell a member's data from a standalone server's, whose zxids stay in epoch 0."""
-    names = [re.match(r"(?:log|snapshot)\.([0-9a-f]+)", name) for name in list_directory(DATABASE)]
-    zxids = [int(name[1], 16) for name in names if name]
-    epoch = max([int(read_text(f"{DATABASE}/currentEpoch") or 0), *(zxid >> 32 for zxid in zxids)])
+    directory = module.params["data_dir"]
+    zxids = list_zxids(directory) + list_zxids(module.params["log_dir"])
+    epoch = max([int(read_text(f"{directory}/version-2/currentEpoch") or 0), *(zxid >> 32 for zxid in zxids)])
     return {
         "epoch": epoch,
         "has_data": bool(zxids) and epoch > 0,
         # The standalone server that the package starts has only snapshot.0 until a client connects.
         "has_standalone_data": any(zxids) and epoch == 0,
-        "myid": read_text(f"{DATA_DIRECTORY}/myid").strip(),
-        "members": read_members(f"{DATABASE}/members"),
+        "myid": read_text(f"{directory}/myid").strip(),
+        "members": read_members(f"{directory}/version-2/members"),
     }
 
 
@@ -77,7 +84,8 @@ def find_member(host: str, addresses: list[str]) -> str:
 
 def find_absent_members(module: Any) -> dict[str, str]:
     """Asks the active members, and those of a change in progress. Returns the cause for each address that does not serve."""
-    lists = [read_members(f"{DATABASE}/members") or read_members(CONFIG), read_members(f"{DATABASE}/members.next")]
+    database = f"{module.params['data_dir']}/version-2"
+    lists = [read_members(f"{database}/members") or read_members(CONFIG), read_members(f"{database}/members.next")]
     addresses = sorted({address for members in lists for address in members.values()})
     servers = ",".join(f"{address}:{CLIENT_PORT}" for address in addresses)
     command = ["/usr/bin/zkcli", "-server", servers, "-timeout", "18000", "-o", tls_options(SERVER_DIRECTORY), "members", "--json"]
@@ -92,11 +100,14 @@ def find_absent_members(module: Any) -> dict[str, str]:
             # A member that serves at another of its addresses is not absent, so that the run starts no second server with its id.
             member = find_member(host, addresses)
             absent[host if member in serving else member] = row["error"] or f"its role is {row['role']}"
+    # zkcli takes a leader that answers at two addresses, such as Debian's 127.0.1.1 and its own, for two leaders.
+    if not absent and len({find_member(host, addresses) for host, row in rows if row["role"] == "leader"}) == 1:
+        return {}
     return absent or dict.fromkeys(addresses or ["the ensemble"], error.strip() or "the servers have no common leader")
 
 
-def read_log(module: Any) -> list[str]:
-    output: str = module.run_command(["journalctl", "--unit=zkserver", "--lines=10", "--output=cat", "--no-pager"])[1]
+def read_log(module: Any, unit: str = "zkserver") -> list[str]:
+    output: str = module.run_command(["journalctl", f"--unit={unit}", "--lines=10", "--output=cat", "--no-pager"])[1]
     return output.splitlines()
 
 
@@ -118,7 +129,8 @@ def await_permission_to_stop(module: Any, has_served: bool) -> None:
 
     The server's own state does not count, because the restart may be what repairs it.
     """
-    own_address = read_members(f"{DATABASE}/members").get(read_text(f"{DATA_DIRECTORY}/myid").strip())
+    disk = read_disk(module)
+    own_address = disk["members"].get(disk["myid"])
     broken_series = 0
 
     def find_problem() -> str:

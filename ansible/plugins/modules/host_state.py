@@ -13,10 +13,23 @@ options:
     type: list
     elements: str
     required: true
+  subtree:
+    description: The znode that the hosts mount.
+    type: str
+    required: true
+  data_dir:
+    description: The server's data directory.
+    type: str
+    default: /var/lib/zkserver
+  log_dir:
+    description: The directory of the server's transaction log.
+    type: str
+    default: /var/lib/zkserver
 """
 
 import grp
 import hashlib
+import json
 import os
 import platform
 import re
@@ -27,18 +40,25 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils import paths, pem
-from ..module_utils.server import find_absent_members, list_directory, read_disk, read_members, read_role, read_text, resolve
+from ..module_utils.disks import read_directories
+from ..module_utils.server import DIRECTORY_OPTIONS, find_absent_members, list_directory, read_disk, read_members, read_role, read_text, resolve
 
 FOLLOWERS = "zkfsctl-follow-"
 
 
 def read_packages(module: AnsibleModule) -> dict[str, Any]:
+    """A package whose installation was interrupted is among the `packages`, but has no version."""
     if module.get_bin_path("apt-get"):
         form = "${db:Status-Status} ${Package} ${Version}\n"
-        output = module.run_command(["dpkg-query", "-Wf", form, "zkfs", "zkcli", "zkserver"], expand_user_and_vars=False)[1]
-        architecture = module.run_command(["dpkg", "--print-architecture"], check_rc=True)[1].strip()
-        versions = dict(re.findall(r"^installed (\S+) (\S+)$", output, re.MULTILINE))
-        return {"manager": "apt", "architecture": architecture, "versions": versions}
+        output = module.run_command(["dpkg-query", "-Wf", form, "zkfs", "zkcli", "zkserver", "zkfs-bundled"], expand_user_and_vars=False)[1]
+        release = dict(re.findall(r'^(\w+)="?([^"\n]*)', read_text("/etc/os-release"), re.MULTILINE))
+        return {
+            "manager": "apt",
+            "system": f"{release.get('ID', '')} {release.get('VERSION_ID', '')}",
+            "architecture": module.run_command(["dpkg", "--print-architecture"], check_rc=True)[1].strip(),
+            "packages": re.findall(r"^(?!not-installed|config-files)\S+ (\S+)", output, re.MULTILINE),
+            "versions": dict(re.findall(r"^installed (\S+) (\S+)$", output, re.MULTILINE)),
+        }
     if module.get_bin_path("dnf"):
         status, output, _ = module.run_command(["rpm", "-q", "--qf", "%{VERSION}", "zkfs"])
         return {"manager": "dnf", "architecture": platform.machine(), "versions": {} if status else {"zkfs": output}}
@@ -59,6 +79,9 @@ def read_files() -> dict[str, Any]:
                 "uid": status.st_uid,
                 "gid": status.st_gid,
                 "is_managed": text.startswith(paths.HEADER),
+                # These two say what a mount shows, and where a follower installs its source.
+                "chroot": "".join(re.findall(r"^ZKFS_HOSTS=[^/\n]*(\S*)", text, re.MULTILINE)),
+                "target": "".join(re.findall(r'^ExecStart=.* ("--to=.*") \\$', text, re.MULTILINE)),
             }
     return files
 
@@ -107,6 +130,14 @@ def find_other_server(is_running: bool) -> str:
     return f"a program that listens on port {taken[0]}" if taken and not is_running else ""
 
 
+def has_only_other_subtrees(module: AnsibleModule) -> bool:
+    """Whether the ensemble is known to lack the subtree, although something else has been created in it."""
+    zkcli = ["timeout", "20", "/usr/bin/zkcli", "-server", f"127.0.0.1:{paths.CLIENT_PORT}", "--json"]
+    zkcli += ["-o", f"{paths.tls_options(paths.SERVER_DIRECTORY)},tls_any_name"]
+    _, output, error = module.run_command(zkcli, data=f"stat {module.params['subtree']}\nls /")
+    return "Node does not exist" in error and any(len(json.loads(line)["children"]) > 1 for line in output.split("\n")[:-1])
+
+
 def read_server(module: AnsibleModule) -> dict[str, Any]:
     # The unit is "activating" while the server loads its data, and the server can then join its leader at any moment.
     is_running = module.run_command(["systemctl", "is-active", "zkserver.service"])[1].strip() in ("active", "activating")
@@ -116,14 +147,27 @@ def read_server(module: AnsibleModule) -> dict[str, Any]:
     while is_running and not role and time.monotonic() < end:
         time.sleep(0.3)
         role = read_role(module)
-    disk, is_managed = read_disk(), read_text(paths.CONFIG).startswith(paths.HEADER)
+    disk, is_managed = read_disk(module), read_text(paths.CONFIG).startswith(paths.HEADER)
     # A server with a foreign zoo.cfg is not asked, so it must not seem to have got an answer from any member.
     absent = sorted(find_absent_members(module) if is_managed else disk["members"].values()) if role else []
-    return {**disk, "role": role, "absent": absent, "is_running": is_running, "other_server": find_other_server(is_running)}
+    return {
+        **disk,
+        "role": role,
+        "absent": absent,
+        "is_running": is_running,
+        "other_server": find_other_server(is_running),
+        "directories": read_directories(module.params["data_dir"], module.params["log_dir"]),
+        "has_only_other_subtrees": bool(role) and is_managed and has_only_other_subtrees(module),
+    }
 
 
 def main() -> None:
-    module = AnsibleModule({"addresses": {"type": "list", "elements": "str", "required": True}}, supports_check_mode=True)
+    options = {
+        **{name: {"type": "str", "default": paths.DATA_DIRECTORY} for name in DIRECTORY_OPTIONS},
+        "addresses": {"type": "list", "elements": "str", "required": True},
+        "subtree": {"type": "str", "required": True},
+    }
+    module = AnsibleModule(options, supports_check_mode=True)
     if not os.path.isdir("/run/systemd/system"):
         module.fail_json(msg="This host does not run systemd, which the collection needs.")
     files = read_files()
@@ -133,6 +177,7 @@ def main() -> None:
         "units": read_units(module, files),
         "group_ids": read_group_ids(),
         "logins": read_text(paths.LOGINS).split(),
+        "retiring": read_text(paths.RETIRING).split(),
         "server": read_server(module),
         "server_tls": read_tls(paths.SERVER_DIRECTORY),
         "client_tls": read_tls(paths.CLIENT_DIRECTORY),

@@ -20,6 +20,14 @@ options:
     description: How many seconds the module waits until the server may stop.
     type: int
     required: true
+  data_dir:
+    description: The server's data directory.
+    type: str
+    required: true
+  log_dir:
+    description: The directory of the server's transaction log.
+    type: str
+    required: true
 """
 
 import os
@@ -28,25 +36,29 @@ import tempfile
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils.paths import CLIENT_PORT, DATA_DIRECTORY
-from ..module_utils.server import await_permission_to_stop, read_disk
+from ..module_utils.paths import CLIENT_PORT
+from ..module_utils.server import DIRECTORY_OPTIONS, await_permission_to_stop, read_disk
 
 
 def has_data(module: AnsibleModule) -> bool:
-    disk = read_disk()
+    disk = read_disk(module)
     if disk["has_standalone_data"]:
-        module.fail_json(msg=f"A client has used the standalone server in {DATA_DIRECTORY} since this run began.")
+        module.fail_json(msg=f"A client has used the standalone server in {module.params['data_dir']} since this run began.")
     return bool(disk["has_data"])
 
 
 def initialize(module: AnsibleModule) -> None:
-    # A new disk belongs to root.
-    os.makedirs(DATA_DIRECTORY, exist_ok=True)
-    shutil.chown(DATA_DIRECTORY, "zkserver", "zkserver")
-    os.chmod(DATA_DIRECTORY, 0o750)
+    directories = module.params["data_dir"], module.params["log_dir"]
+    # The server must be able to enter the parent directories that are created here.
+    os.umask(0o022)
+    for directory in directories:
+        # A new disk belongs to root.
+        os.makedirs(directory, exist_ok=True)
+        shutil.chown(directory, "zkserver", "zkserver")
+        os.chmod(directory, 0o750)
     # The real zoo.cfg is written afterwards. With it, the empty database of the package's standalone server could vote.
     with tempfile.NamedTemporaryFile("w", encoding="utf-8") as config:
-        config.write(f"dataDir={DATA_DIRECTORY}\nclientPort={CLIENT_PORT}\n")
+        config.write(f"dataDir={directories[0]}\ndataLogDir={directories[1]}\nclientPort={CLIENT_PORT}\n")
         config.flush()
         options = ["--force", f"--myid={module.params['id']}", *([] if module.params["founds"] else ["--join"])]
         module.run_command(["/usr/bin/zkserver", "initialize", *options, config.name], check_rc=True)
@@ -54,6 +66,7 @@ def initialize(module: AnsibleModule) -> None:
 
 def main() -> None:
     options = {
+        **DIRECTORY_OPTIONS,
         "id": {"type": "int", "required": True},
         "founds": {"type": "bool", "default": False},
         "timeout": {"type": "int", "required": True},

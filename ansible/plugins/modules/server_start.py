@@ -22,12 +22,20 @@ options:
     description: How many seconds each wait may take.
     type: int
     required: true
+  data_dir:
+    description: The server's data directory.
+    type: str
+    required: true
+  log_dir:
+    description: The directory of the server's transaction log.
+    type: str
+    required: true
 """
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils.paths import stamp_of
-from ..module_utils.server import await_permission_to_stop, await_role, read_log, read_text
+from ..module_utils.server import DIRECTORY_OPTIONS, await_permission_to_stop, await_role, read_log, read_text
 
 UNIT = "zkserver.service"
 
@@ -40,6 +48,7 @@ def systemctl(module: AnsibleModule, command: str) -> None:
 
 def main() -> None:
     options = {
+        **DIRECTORY_OPTIONS,
         "stamp": {"type": "str", "required": True},
         "has_served": {"type": "bool", "required": True},
         "timeout": {"type": "int", "required": True},

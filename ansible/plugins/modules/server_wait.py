@@ -21,20 +21,29 @@ options:
     description: How many seconds each wait may take.
     type: int
     required: true
+  data_dir:
+    description: The server's data directory.
+    type: str
+    required: true
+  log_dir:
+    description: The directory of the server's transaction log.
+    type: str
+    required: true
 """
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils.server import await_permission_to_stop, await_role, await_solution, read_disk
+from ..module_utils.server import DIRECTORY_OPTIONS, await_permission_to_stop, await_role, await_solution, read_disk
 
 
-def compare_members(wanted: dict[str, str]) -> str:
-    active = read_disk()["members"]
-    return "" if active == wanted else f"the active members are still {', '.join(sorted(active.values()))}."
+def compare_members(module: AnsibleModule) -> str:
+    active = read_disk(module)["members"]
+    return "" if active == module.params["members"] else f"the active members are still {', '.join(sorted(active.values()))}."
 
 
 def main() -> None:
     options = {
+        **DIRECTORY_OPTIONS,
         "members": {"type": "dict"},
         "has_served": {"type": "bool", "default": False},
         "timeout": {"type": "int", "required": True},
@@ -42,7 +51,7 @@ def main() -> None:
     module = AnsibleModule(options)
     if module.params["members"]:
         await_role(module)
-        await_solution(module, lambda: compare_members(module.params["members"]))
+        await_solution(module, lambda: compare_members(module))
     else:
         await_permission_to_stop(module, module.params["has_served"])
     module.exit_json(changed=False)

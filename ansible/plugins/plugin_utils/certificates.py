@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from ..module_utils.pem import fingerprint, split_certificates
-from .errors import Refusal, require
+from .errors import OUTDATED_COPY, Refusal, join, require
 from .settings import Host
 
 USAGES = {"serverAuth": ExtendedKeyUsageOID.SERVER_AUTH, "clientAuth": ExtendedKeyUsageOID.CLIENT_AUTH}
@@ -32,6 +32,11 @@ class Authority:
 
     def list_trusted(self) -> list[str]:
         return split_certificates(self.certificates + self.old_certificates)
+
+    def list_retiring(self) -> list[str]:
+        """Returns the fingerprints of the CAs that are being replaced."""
+        old, current = ({fingerprint(each) for each in split_certificates(text)} for text in (self.old_certificates, self.certificates))
+        return sorted(old - current)
 
     def find_issuer(self, host_pem: str) -> str:
         """Returns the fingerprint of the trusted certificate at which the chain in the file ends, or an empty string."""
@@ -88,10 +93,14 @@ def list_intermediates(host: Host, chain: list[x509.Certificate], authority: Aut
     return intermediates
 
 
-def has_key(certificate: x509.Certificate, text: str) -> bool:
+def load_key(text: str) -> Any:
     found = re.search(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", text, re.DOTALL)
+    return serialization.load_pem_private_key(found[0].encode() if found else b"", None)
+
+
+def has_key(certificate: x509.Certificate, text: str) -> bool:
     try:
-        key = serialization.load_pem_private_key(found[0].encode() if found else b"", None)
+        key = load_key(text)
     except (ValueError, TypeError):
         return False
     form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
@@ -120,6 +129,30 @@ def check_authority(authority: Authority) -> None:
     if authority.key and authority.certificates:
         first = parse(split_certificates(authority.certificates)[0])
         require(has_key(first, authority.key), "The CA's key is encrypted or damaged, or does not belong to its first certificate.")
+
+
+def check_nothing_supplied(authority: Authority, host_pems: dict[str, str], directory: str) -> None:
+    """Refuses to create a CA beside keys that are not from the CA that it replaces."""
+    old = [parse(certificate) for certificate in split_certificates(authority.old_certificates)]
+    supplied = ["ca.key"] if authority.key and not any(has_key(certificate, authority.key) for certificate in old) else []
+    supplied += [f"{name}.pem" for name, text in host_pems.items() if text and not old]
+    require(
+        not supplied,
+        f"{directory} has {join(supplied)}, but lacks the CA's certificate. Name that file ca.pem. If you want the playbook to create "
+        "a CA instead, move those files away.",
+    )
+
+
+def check_not_retired(authority: Authority, trusted: set[str], retiring: set[str]) -> None:
+    """The sets have the fingerprints of the CAs that the servers and publishers trust, and that they know to be on the way out."""
+    require(
+        not trusted or set(authority.list_retiring()) <= trusted,
+        f"The hosts no longer trust the CA in old-ca.pem or zkfs_old_ca_certificate. {OUTDATED_COPY}",
+    )
+    require(
+        authority.old_certificates or not retiring & {fingerprint(certificate) for certificate in authority.list_trusted()},
+        f"The CA in ca.pem or zkfs_ca_certificate is being replaced by another. {OUTDATED_COPY}",
+    )
 
 
 def find_defect(host: Host, host_pem: str, authority: Authority, time: datetime.datetime) -> str:

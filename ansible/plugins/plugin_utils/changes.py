@@ -15,12 +15,13 @@ from .certificates import Authority
 from .ensemble import KEEP
 from .logins import Passwords
 from .packages import Package, list_outdated
-from .render import instance_of, render_follower, render_mount, render_zoo_cfg
+from .render import instance_of, quote_for_systemd, render_follower, render_mount, render_zoo_cfg, settings_of
 from .settings import Host
 
 State = Mapping[str, Any]
 SERVER_UNIT = "zkserver.service"
 BACKUP_UNIT = "zkserver-backup.timer"
+MOUNT_SECONDS_MAX = 300
 
 
 @dataclass(frozen=True)
@@ -52,14 +53,24 @@ def list_differing(state: State, files: list[dict[str, str]]) -> list[dict[str, 
     return [wanted for wanted in files if not is_there(wanted)]
 
 
+def list_originals(state: State, files: list[dict[str, str]]) -> list[str]:
+    """Returns the keys and logins that a host has from before its first run, and that the run replaces."""
+    found = [each for each in files if each["path"] in state["files"] and not state["logins"]]
+    return [each["path"] for each in found if not has_content(state, each["path"], each["content"])]
+
+
 def is_running(state: State, unit: str) -> bool:
     return unit in state["units"] and all(state["units"][unit].values())
 
 
-def describe_packages(packages: list[Package], state: State) -> list[dict[str, str]]:
+def describe_packages(packages: list[Package], state: State) -> list[dict[str, Any]]:
     """Each version replaces the previous version's file on the host."""
     return [
-        {"source": package.path, "remote": f"{paths.STATE_DIRECTORY}/{package.name}{os.path.splitext(package.path)[1]}"}
+        {
+            "source": package.path,
+            "remote": f"{paths.STATE_DIRECTORY}/{package.name}{os.path.splitext(package.path)[1]}",
+            "is_broken": package.name in state.get("packages", []) and package.name not in state["versions"],
+        }
         for package in list_outdated(packages, state)
     ]
 
@@ -97,11 +108,14 @@ def find_server_changes(host: Host, state: State, secrets: Secrets, plan: Mappin
         **describe_server_unit(host, state, plan["members"], packages),
         "id": int(host.id),
         "timeout": host.timeout,
+        "data_dir": host.data_dir,
+        "log_dir": host.log_dir,
         "packages": describe_packages(packages, state),
         "is_installed": packages[0].name in state["versions"],
         "secret_files": list_differing(state, files),
+        "originals": list_originals(state, files),
         "idle_units": [unit for unit in units if not is_running(state, unit)],
-        "connection": f"{paths.tls_options(directory)},auth_file={directory}/admin.auth",
+        "connection": paths.ADMIN_OPTIONS,
         # Root could read a key or write a directory that the server cannot.
         "checks": [["runuser", "-u", "zkserver", "--", "/usr/bin/zkserver", "check", "--strict", *ignored, paths.CONFIG]],
     }
@@ -136,15 +150,16 @@ def find_client_changes(
     directory, version, is_upgraded = paths.CLIENT_DIRECTORY, packages[0].version, bool(list_outdated(packages, state))
     tls_files = list_tls_files(host, secrets, directory, "0600", "root") if host.shared.tls else []
     has_ca, has_certificate = (any(each["path"].endswith(name) for each in tls_files) for name in ("/ca.pem", "/host.pem"))
-    secret_files, unit_files, mounts, followers = list(tls_files), [], [], []
+    secret_files, unit_files, mount_files, mounts, followers, targets = list(tls_files), [], [], [], [], []
     for login, point in host.mounts.items():
         connection = format_connection(login, host.shared.tls, has_ca, has_certificate)
-        files = [
-            file(f"{directory}/{login}.auth", secrets.passwords.format_auth_file(login)),
-            file(f"{directory}/{instance_of(point)}.conf", render_mount(host, login, plan["servers"], connection, secrets.passwords, gid)),
-        ]
-        secret_files += files
-        mounts.append(describe_unit(state, f"zkfs@{instance_of(point)}.service", tls_files + files, [version], is_upgraded))
+        auth_file = file(f"{directory}/{login}.auth", secrets.passwords.format_auth_file(login))
+        secret_files.append(auth_file)
+        settings = file(settings_of(point), render_mount(host, login, plan["servers"], connection, secrets.passwords, gid))
+        mount_files.append(settings)
+        unit = describe_unit(state, f"zkfs@{instance_of(point)}.service", [*tls_files, auth_file, settings], [version], is_upgraded)
+        if unit["is_outdated"] or not is_running(state, unit["name"]) or list_differing(state, [settings]):
+            mounts.append({**unit, "path": settings["path"]})
     for follow in host.follows:
         name = f"zkfsctl-follow-{follow.name}.service"
         unit_files.append(file(f"{paths.UNIT_DIRECTORY}/{name}", render_follower(host, follow), "0644"))
@@ -152,9 +167,11 @@ def find_client_changes(
         others = [version, *follow.packages, *secrets.passwords.list_fingerprints(("publisher", "follower"))]
         report = f"{host.mounts['follower']}/{follow.group}/hosts/{host.name}"
         unit = describe_unit(state, name, unit_files[-1:], others, is_upgraded)
-        followers.append({**unit, "report": report, "packages": follow.packages, "service": follow.service})
+        if unit["is_outdated"] or not is_running(state, name):
+            followers.append({**unit, "report": report, "packages": follow.packages, "service": follow.service})
+        if state["files"].get(unit_files[-1]["path"], {}).get("target") != quote_for_systemd(f"--to={follow.to}"):
+            targets.append(follow.to)
 
-    mounts, followers = ([unit for unit in units if unit["is_outdated"] or not is_running(state, unit["name"])] for units in (mounts, followers))
     outdated = [unit for unit in mounts + followers if unit["is_outdated"]]
     old_units = {path for path, found in state["files"].items() if path.startswith(paths.UNIT_DIRECTORY) and found["is_managed"]}
     removed = sorted(old_units - {each["path"] for each in unit_files})
@@ -163,6 +180,9 @@ def find_client_changes(
         "other_packages": sorted({package for unit in outdated for package in unit.get("packages", [])}),
         "services": sorted({unit["service"] for unit in outdated if unit.get("service")}),
         "secret_files": list_differing(state, secret_files),
+        "originals": list_originals(state, secret_files),
+        "new_targets": targets,
+        "mount_files": {each["path"]: each["content"] for each in mount_files},
         "unit_files": list_differing(state, unit_files),
         "old_stamps": [unit["stamp_path"] for unit in outdated if unit["stamp_path"] in state["files"]],
         "removed_units": [os.path.basename(path) for path in removed],
@@ -170,7 +190,7 @@ def find_client_changes(
         "mounts": mounts,
         "followers": followers,
         "checks": [
-            ["ls", *host.mounts.values()],
+            ["timeout", "--verbose", str(MOUNT_SECONDS_MAX), "ls", *host.mounts.values()],
             ["zkfsctl", "check", "--strict", f"--ignore={','.join(list_ignored_findings(host))}", *host.mounts.values()],
         ],
     }
@@ -180,9 +200,13 @@ def find_record_changes(host: Host, state: State, secrets: Secrets, plan: Mappin
     """A host is marked before its first change. Its mark gets new passwords only when the ACLs in the tree admit them."""
     current = secrets.passwords.list_fingerprints()
     first = state["logins"] or plan["admitted_logins"] or current
+    retiring = secrets.passwords.list_retiring() + secrets.authority.list_retiring()
+    records = {paths.LOGINS: current} if first != current else {}
+    if host.is_anchor and retiring != state["retiring"]:
+        records[paths.RETIRING] = retiring
     return {
         "identities": {login: secrets.passwords.list_ids(login) for login in secrets.passwords.current},
         "first_logins": "" if state["logins"] else "\n".join(first) + "\n",
-        "last_logins": "" if first == current else "\n".join(current) + "\n",
+        "last_records": [{"path": path, "content": "".join(f"{line}\n" for line in lines)} for path, lines in records.items()],
         "lacks_formed": host.is_anchor and paths.FORMED not in state["files"],
     }

@@ -106,9 +106,10 @@ def check_ids(servers: list[Server], active: dict[str, str]) -> None:
 
 def check_majority(holders: list[Server], active: dict[str, str], wanted: dict[str, str]) -> None:
     known = f"The servers that are known to have the data ({join([server.name for server in holders]) or 'none'})"
+    second = "" if holders else "If this is a second environment, give it secrets of its own with zkfs_secrets. "
     require(
         2 * len(holders) > len(active),
-        f"{known} are no majority of the members {join(list(active.values()))}. Check the inventory, and that the hosts are up "
+        f"{known} are no majority of the members {join(list(active.values()))}. {second}Check the inventory, and that the hosts are up "
         'and their disks are mounted. If the data are gone, see "A majority is lost" in docs/ansible.md.',
     )
     require(2 * len(holders) > len(wanted), f"{known} would be no majority of the new list. Add fewer servers at a time.")

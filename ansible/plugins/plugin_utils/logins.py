@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from dataclasses import dataclass, field
 
-from .errors import join, require
+from .errors import OUTDATED_COPY, join, require
 from .settings import LOGINS
 
 MINIMUM_LENGTH = 16
+TEMPLATE = re.compile(r"\{\{\s*[A-Za-z_].*\}\}")
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,10 @@ class Passwords:
 
     def list_fingerprints(self, logins: tuple[str, ...] = LOGINS) -> list[str]:
         return sorted(f"{login}:{hashlib.sha256(id_.encode()).hexdigest()[:16]}" for login in logins for id_ in self.list_ids(login))
+
+    def list_retiring(self) -> list[str]:
+        """Returns the fingerprints of the passwords that are being replaced."""
+        return sorted(set(self.list_fingerprints()) - set(Passwords(self.current, {}).list_fingerprints()))
 
     def list_missing(self) -> list[str]:
         return [login for login in LOGINS if login not in self.current]
@@ -59,9 +65,29 @@ def check_passwords(passwords: Passwords, records: dict[str, list[str]], anchors
     for login in LOGINS:
         require(
             not admitted or admitted & set(passwords.list_fingerprints((login,))),
-            f"The ACLs in the tree do not admit the password of {login}, or that password is missing. To change it, keep the "
-            f"previous password in {login}.old-password or zkfs_old_passwords until a run has succeeded.",
+            f"The ACLs in the tree do not admit the password of {login}, or that password is missing. If someone else has changed "
+            f"it, get the current secrets. To change it yourself, keep the previous password in {login}.old-password or "
+            "zkfs_old_passwords until a run has succeeded.",
         )
+
+
+def check_templates(passwords: Passwords, admitted: set[str]) -> list[str]:
+    """Refuses a new password that is the text of a template. Returns a warning for one that is already in use."""
+    warnings = []
+    for login, password in passwords.current.items():
+        if TEMPLATE.search(password):
+            problem = f"The password of {login} is a template that Ansible has not expanded, so it is no secret."
+            require(admitted & set(Passwords({login: password}, {}).list_fingerprints()), f"{problem} Give it its real value.")
+            warnings.append(f"{problem} Change it.")
+    return warnings
+
+
+def check_not_retired(passwords: Passwords, admitted: set[str], retiring: set[str]) -> None:
+    """The sets have the fingerprints that the servers and publishers admit, and that they know to be on the way out."""
+    for each in passwords.list_retiring():
+        require(not admitted or each in admitted, f"The hosts no longer admit the old password of {each.partition(':')[0]}. {OUTDATED_COPY}")
+    for login in sorted(passwords.current.keys() - passwords.old.keys()):
+        require(not retiring & set(passwords.list_fingerprints((login,))), f"The password of {login} is being replaced by another. {OUTDATED_COPY}")
 
 
 def is_changing(passwords: Passwords, records: dict[str, list[str]], anchors: list[str]) -> bool:

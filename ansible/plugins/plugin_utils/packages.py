@@ -9,12 +9,36 @@ from typing import Any, Mapping
 from .errors import join, require
 from .settings import Host
 
+BUNDLE = "zkfs-bundled"
+NATIVE_NAMES = {"zkfs", "zkcli", "zkserver"}
+# A release's other Debian packages are built for this system.
+NATIVE_SYSTEM = "debian 12"
+
 
 @dataclass(frozen=True)
 class Package:
     name: str
     version: str
     path: str
+
+
+def uses_bundle(state: Mapping[str, Any], files: list[str]) -> bool:
+    """A host with apt keeps the kind of packages that it has. A new host gets the bundle unless the other packages fit it."""
+    if state["packages"]:
+        return BUNDLE in state["packages"]
+    offered = {file.partition("_")[0] for file in files if file.endswith(f"_{state['architecture']}.deb")}
+    return BUNDLE in offered and not (state["system"] == NATIVE_SYSTEM and offered & NATIVE_NAMES)
+
+
+def warn_of_misfit(host: Host, state: Mapping[str, Any], files: list[str]) -> list[str]:
+    """The server's package installs on more systems than the mount's, so such a host may have only the first."""
+    is_stuck = state["manager"] == "apt" and state["system"] != NATIVE_SYSTEM and state["packages"] and not {BUNDLE, "zkfs"} & set(state["packages"])
+    if not (is_stuck and any(file.startswith(f"{BUNDLE}_") for file in files)):
+        return []
+    return [
+        f"{host.name} has the packages for Debian 12, so it also gets their package zkfs, which may not install there. To switch the "
+        f"host to {BUNDLE}, remove those packages with apt remove (never with purge), and run the playbook again."
+    ]
 
 
 def choose_packages(host: Host, state: Mapping[str, Any], files: list[str], part: str) -> list[Package]:
@@ -24,7 +48,7 @@ def choose_packages(host: Host, state: Mapping[str, Any], files: list[str], part
     if state["manager"] == "dnf":
         patterns = {"zkfs": f"zkfs-*-1.{architecture}.rpm"}
     else:
-        names = ["zkserver" if part == "server" else "zkfs", "zkcli"]
+        names = [BUNDLE] if uses_bundle(state, files) else ["zkserver" if part == "server" else "zkfs", "zkcli"]
         patterns = {name: f"{name}_*_{architecture}.deb" for name in names}
     packages = []
     for name, pattern in patterns.items():

@@ -15,7 +15,8 @@ from .settings import SHARED, Follow, Host
 
 def render_zoo_cfg(host: Host, members: dict[str, str]) -> str:
     settings = {
-        "dataDir": paths.DATA_DIRECTORY,
+        "dataDir": host.data_dir,
+        **({"dataLogDir": host.log_dir} if host.log_dir != host.data_dir else {}),
         "tickTime": "2000",
         "initLimit": "10",
         "syncLimit": "5",
@@ -40,6 +41,10 @@ def render_zoo_cfg(host: Host, members: dict[str, str]) -> str:
 
 def instance_of(mount_point: str) -> str:
     return mount_point[1:].replace("/", "-")
+
+
+def settings_of(mount_point: str) -> str:
+    return f"{paths.CLIENT_DIRECTORY}/{instance_of(mount_point)}.conf"
 
 
 def render_mount(host: Host, login: str, servers: str, connection: str, passwords: Passwords, gid: int) -> str:

@@ -24,6 +24,10 @@ RESERVED_KEYS = re.compile(
     r"DigestAuthenticationProvider\.(enabled|digestAlg)|sessionRequireClientSASLAuth|enforce\.auth\..*|ssl\.clientHostnameVerification)",
     re.IGNORECASE,
 )
+# The server's unit cannot write to these directories, or their files do not survive a boot.
+UNFIT_DIRECTORIES = re.compile(r"/(bin|boot|dev|efi|etc|home|lib|proc|root|run|sbin|sys|tmp|usr|var/run|var/tmp|var/lib/zkfs-hosts)(/.*)?")
+# The playbook sets these variables itself.
+INTERNAL_VARIABLES = re.compile(r"zkfs_(changes|checks|found|found_outside|group|inventory|originals|plan|walk)|zkserver_checks")
 
 
 @dataclass(frozen=True)
@@ -41,6 +45,7 @@ class Shared:
     old_ca_certificate: str = field(repr=False)
     certificate_days: int
     renewal_days: int
+    allow_retired: bool
 
 
 @dataclass(frozen=True)
@@ -66,6 +71,8 @@ class Host:
     is_server: bool
     id: str
     address: str
+    data_dir: str
+    log_dir: str
     zoo_cfg: dict[str, str]
     timeout: int
     server_findings: list[str]
@@ -96,6 +103,8 @@ def make_host(name: str, groups: list[str], directory: str, variables: Mapping[s
         is_server="admin" in logins,
         id=str(variables["zkserver_id"]),
         address=variables["zkserver_address"] or name,
+        data_dir=variables["zkserver_data_dir"].rstrip("/"),
+        log_dir=(variables["zkserver_data_log_dir"] or variables["zkserver_data_dir"]).rstrip("/"),
         zoo_cfg={str(key): format_value(value) for key, value in variables["zkserver_settings"].items()},
         timeout=variables["zkserver_timeout"],
         server_findings=variables["zkserver_ignored_findings"],
@@ -107,6 +116,7 @@ def make_host(name: str, groups: list[str], directory: str, variables: Mapping[s
     require(re.fullmatch(NAME, name) and name not in ("ca", "old-ca"), f"{name} cannot be the name of a host's certificate file.")
     if host.is_server:
         check_server(host)
+        check_directories(host)
     check_mounts(host)
     check_follows(host)
     return host
@@ -121,7 +131,14 @@ def check_server(host: Host) -> None:
     require(re.fullmatch(NAME, host.address), f"The zkserver_address of {host.name} must be a host name or an IPv4 address.")
     for key, value in host.zoo_cfg.items():
         require(re.fullmatch(NAME, key) and value.isprintable(), f"zkserver_settings: {key!r} is not one line of zoo.cfg.")
-        require(not RESERVED_KEYS.fullmatch(key), f"zkserver_settings cannot set {key}, on which the playbook relies.")
+        advice = " Use zkserver_data_dir and zkserver_data_log_dir." if key in ("dataDir", "dataLogDir") else ""
+        require(not RESERVED_KEYS.fullmatch(key), f"zkserver_settings cannot set {key}, on which the playbook relies.{advice}")
+
+
+def check_directories(host: Host) -> None:
+    for variable, path in (("zkserver_data_dir", host.data_dir), ("zkserver_data_log_dir", host.log_dir)):
+        require(re.fullmatch(f"/{PATH}", path), f"The {variable} of {host.name} must be a simple absolute path, such as /srv/zkserver.")
+        require(not UNFIT_DIRECTORIES.fullmatch(path), f"The server cannot keep its data in {path}. Put {variable} below /srv or /var/lib.")
 
 
 def check_mounts(host: Host) -> None:
@@ -196,3 +213,10 @@ def list_addresses(hosts: list[Host]) -> list[str]:
     """Returns the names of the servers that every host must be able to resolve."""
     given = [re.sub(r":\d+$", "", server).strip("[]") for server in hosts[0].shared.servers.split(",") if server]
     return given or sorted(host.address for host in hosts if host.is_server)
+
+
+def warn_of_unknown_variables(names: set[str]) -> list[str]:
+    """`names` lacks the collection's variables. The rest is no error, because users may have named their own variables so."""
+    unknown = [name for name in names if name.startswith(("zkfs_", "zkserver_")) and not INTERNAL_VARIABLES.fullmatch(name)]
+    advice = "ansible-doc -t role zkfs.hosts.plan lists the variables that it has."
+    return [f"The playbook does not know {join(unknown)}. {advice}"] if unknown else []

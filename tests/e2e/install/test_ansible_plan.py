@@ -2,11 +2,9 @@
 """The decisions of the Ansible collection, which are pure functions. tests/ansible runs the playbook itself."""
 import collections
 import datetime
-import importlib
 import itertools
 import json
 import random
-import sys
 import types
 from dataclasses import dataclass, field, replace
 
@@ -14,15 +12,10 @@ import pytest
 from cryptography import x509
 from cryptography.x509.oid import ExtendedKeyUsageOID as Purpose
 
-from harness.bench import REPO
+from harness.collection import Refusal, certificates, ensemble, logins, server_utils, settings
 from harness.pki import DAY, LOCALHOST, Identity, key_usage
 
-sys.modules.setdefault("collection", types.ModuleType("collection")).__path__ = [str(REPO / "ansible/plugins")]
-certificates, ensemble, errors, logins, settings = (
-    importlib.import_module(f"collection.plugin_utils.{name}") for name in ("certificates", "ensemble", "errors", "logins", "settings")
-)
-server_utils = importlib.import_module("collection.module_utils.server")
-Seen, Server, Refusal = ensemble.Seen, ensemble.Server, errors.Refusal
+Seen, Server = ensemble.Seen, ensemble.Server
 
 THREE = {"1": "zk1", "2": "zk2", "3": "zk3"}
 
@@ -56,6 +49,7 @@ def test_the_steps_and_their_order():
     ("no majority", [Seen(epoch=1), Seen(), Seen()], {"has_formed": False}),
     ("no majority", [member(1, ""), Seen(), None], {}),
     ("no majority", [None, None, None], {}),
+    ("are no majority", [member(n, "", members={**THREE, "4": "zk4"}) for n in (1, 2)] + [Seen(), Seen()], {}),
     ("Add fewer servers", [member(1), member(2), member(3), Seen(), Seen(), Seen()], {}),
     ("needs all servers in the run", [member(1), member(2), member(3), Seen(), None], {}),
     ("a member is serving at zk3", [member(1), member(2, "leader"), Seen()], {}),
@@ -249,17 +243,25 @@ def make_row(host, role):
     return {"server": f"{host}:2281", "role": role, "error": None if role else "not serving"}
 
 
+def make_module(directory, run_command):
+    """Returns a module that runs on zk1."""
+    (directory / "myid").write_text("1\n")
+    (directory / "version-2").mkdir()
+    (directory / "version-2/members").write_text("".join(f"server.{id_}={name}:2888:3888\n" for id_, name in THREE.items()))
+    return types.SimpleNamespace(params={"timeout": 30, "data_dir": directory, "log_dir": directory}, run_command=run_command, fail_json=fail)
+
+
 @pytest.mark.parametrize("rows, absent", [
     ([("zk1", None), ("zk2", "follower"), ("zk3", "read-only")], {"zk1": "not serving", "zk3": "its role is read-only"}),
     ([("zk1", "leader"), ("zk2", "follower"), ("10.0.0.3", None), ("[fd00::3]", None)], {"zk3": "not serving"}),
     ([("zk1", "leader"), ("zk2", "follower"), ("10.0.0.3", "follower"), ("[fd00::3]", None)], {"fd00::3": "not serving"}),
-], ids=["read-only", "two addresses", "serving at one of two addresses"])
+    ([("127.0.1.1", "leader"), ("10.0.0.1", "leader"), ("zk2", "follower"), ("zk3", "follower")], {}),
+    ([("zk1", "leader"), ("zk2", "leader"), ("zk3", "follower")], dict.fromkeys(THREE.values(), "the servers have no common leader")),
+], ids=["read-only", "two addresses", "serving at one of two addresses", "Debian's 127.0.1.1", "two leaders"])
 def test_absent_members_have_the_names_of_their_lines(tmp_path, monkeypatch, rows, absent):
-    (tmp_path / "members").write_text("".join(f"server.{id_}={name}:2888:3888\n" for id_, name in THREE.items()))
-    monkeypatch.setattr(server_utils, "DATABASE", str(tmp_path))
-    monkeypatch.setattr(server_utils, "resolve", lambda name: {f"10.0.0.{name[-1]}", f"fd00::{name[-1]}"})
+    monkeypatch.setattr(server_utils, "resolve", lambda name: {f"10.0.0.{name[-1]}", f"fd00::{name[-1]}", f"127.0.1.{name[-1]}"})
     output = "\n".join(json.dumps(make_row(*row)) for row in rows)
-    assert server_utils.find_absent_members(types.SimpleNamespace(run_command=lambda _: (1, output, ""))) == absent
+    assert server_utils.find_absent_members(make_module(tmp_path, lambda _: (1, output, ""))) == absent
 
 
 @pytest.mark.parametrize("absences, cause", [
@@ -270,10 +272,6 @@ def test_absent_members_have_the_names_of_their_lines(tmp_path, monkeypatch, row
 ])
 def test_only_the_other_members_must_be_steady_before_a_restart(tmp_path, monkeypatch, absences, cause):
     """zk1 is about to restart, perhaps to get rid of a setting that makes it lose its leader. The probes cycle through `absences`."""
-    (tmp_path / "myid").write_text("1\n")
-    (tmp_path / "members").write_text("".join(f"server.{id_}={name}:2888:3888\n" for id_, name in THREE.items()))
-    monkeypatch.setattr(server_utils, "DATA_DIRECTORY", str(tmp_path))
-    monkeypatch.setattr(server_utils, "DATABASE", str(tmp_path))
     monkeypatch.setattr(server_utils, "time", types.SimpleNamespace(monotonic=itertools.count().__next__, sleep=lambda _: None))
     probes = itertools.cycle(absences)
 
@@ -282,7 +280,7 @@ def test_only_the_other_members_must_be_steady_before_a_restart(tmp_path, monkey
         rows = [make_row(name, None if name in absent else "follower") for name in THREE.values()]
         return int(bool(absent)), "\n".join(map(json.dumps, rows)), ""
 
-    module = types.SimpleNamespace(params={"timeout": 30}, run_command=run_command, fail_json=fail)
+    module = make_module(tmp_path, run_command)
     if cause:
         with pytest.raises(Failure, match=cause):
             server_utils.await_permission_to_stop(module, has_served=True)

@@ -20,6 +20,11 @@
   loop: "{{ zkfs_changes.services }}"
   when: not ansible_check_mode
 
+- name: Keep the files that new followers will replace
+  ansible.builtin.include_role: {name: zkfs.hosts.plan, tasks_from: originals}
+  vars: {originals: "{{ zkfs_changes.new_targets }}"}
+  when: zkfs_changes.new_targets | length > 0
+
 - name: Write the followers' units
   ansible.builtin.copy: {content: "{{ item.content }}", dest: "{{ item.path }}", owner: root, group: root, mode: "{{ item.mode }}"}
   loop: "{{ zkfs_changes.unit_files }}"

@@ -29,7 +29,7 @@
   ansible.builtin.import_role: {name: zkfs.hosts.plan, tasks_from: packages}
   when: zkfs_changes.packages | length > 0
 
-- name: Install the logins, the certificates and the mounts' settings
+- name: Install the logins and the certificates
   ansible.builtin.import_role: {name: zkfs.hosts.plan, tasks_from: files}
 
 - name: Create the directories of the groups and the writers
@@ -46,13 +46,13 @@
     (not zkfs_plan.is_settled or hostvars[zkfs_plan.publisher].zkfs_changes.secret_files | default([])))
 
 - name: Mount the tree, or hand the mount to a daemon with the new settings
-  ansible.builtin.systemd:
-    name: "{{ item.name }}"
-    state: "{{ 'reloaded' if item.is_outdated else 'started' }}"
-    enabled: true
+  zkfs.hosts.mount_start:
+    unit: "{{ item.name }}"
+    path: "{{ item.path }}"
+    content: "{{ zkfs_changes.mount_files[item.path] }}"
+    reloads: "{{ item.is_outdated }}"
   loop: "{{ zkfs_changes.mounts }}"
   loop_control: {label: "{{ item.name }}"}
-  when: not (ansible_check_mode and zkfs_changes.packages)
 
 - name: Set up the followers
   ansible.builtin.import_tasks: followers.yml

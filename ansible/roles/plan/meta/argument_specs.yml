@@ -5,6 +5,7 @@ argument_specs:
     short_description: The variables of the playbook zkfs.hosts.deploy
     description:
       - The inventory has the groups zkservers, zkfs_publishers, zkfs_followers and zkfs_writers.
+      - Set the variables in the inventory, in the group_vars and host_vars beside it, or with -e.
       - A variable that is marked as shared must have the same value for all hosts, so set it for the group all.
     options:
       zkfs_packages:
@@ -12,11 +13,14 @@ argument_specs:
         default: packages
         description: >-
           The directory of a release on the control machine, relative to the inventory. It must hold only one version, which the
-          hosts get even if they have a later one.
+          hosts get even if they have a later one. A host with apt keeps the kind of packages that it has. A new one gets
+          zkfs-bundled, unless it has Debian 12 and the directory has the separate packages for its architecture.
       zkfs_secrets:
         type: str
-        default: secrets
-        description: The directory of the passwords and certificates on the control machine, relative to the inventory. Shared.
+        description: >-
+          The directory of the passwords and certificates on the control machine, relative to the inventory. By default it is
+          secrets or .secrets, whichever has them. A first run creates .secrets if the inventory is a directory, and otherwise
+          secrets. Shared.
       zkfs_subtree:
         type: str
         default: /app
@@ -68,6 +72,12 @@ argument_specs:
         type: int
         default: 90
         description: A run renews the issued certificates that expire within this many days. Shared.
+      zkfs_allow_retired:
+        type: bool
+        default: false
+        description: >-
+          Whether the run may admit a password or a CA that an earlier run has replaced. Pass it with -e, for example after you have
+          restored a backup whose ACLs have an earlier password. Shared.
 
       zkserver_id:
         type: int
@@ -77,6 +87,14 @@ argument_specs:
         default: ""
         description: >-
           The name or IPv4 address under which all hosts reach a server; by default, its name in the inventory. It never changes.
+      zkserver_data_dir:
+        type: str
+        default: /var/lib/zkserver
+        description: The server's dataDir. The playbook moves no data, and refuses a server whose zoo.cfg names another directory.
+      zkserver_data_log_dir:
+        type: str
+        default: ""
+        description: The server's dataLogDir, for the transaction log; by default, its dataDir.
       zkserver_settings:
         type: dict
         default: {}
@@ -116,7 +134,9 @@ argument_specs:
       zkfs_follow:
         type: list
         elements: dict
-        description: The files and directories that a follower installs. The run removes the units of entries that you delete.
+        description: >-
+          The files and directories that a follower installs. The run removes the units of entries that you delete. It keeps a
+          copy of what a new entry will replace in /var/lib/zkfs-hosts/originals.
         default:
           - name: nginx
             source: web/nginx.conf

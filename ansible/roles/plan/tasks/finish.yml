@@ -14,12 +14,14 @@
     subtree: "{{ zkfs_plan.subtree }}"
   delegate_to: "{{ zkfs_plan.publisher or inventory_hostname }}"
   run_once: true
+  register: zkfs_walk
   when: zkfs_plan.is_changing_passwords and zkfs_plan.publisher != "" and not ansible_check_mode
 
-- name: Record the passwords that the ACLs admit
-  ansible.builtin.copy: {content: "{{ zkfs_changes.last_logins }}", dest: /var/lib/zkfs-hosts/logins, mode: "0600"}
+- name: Record the passwords that the ACLs admit, and the secrets that are being replaced
+  ansible.builtin.copy: {content: "{{ item.content }}", dest: "{{ item.path }}", mode: "0600"}
+  loop: "{{ zkfs_changes.last_records }}"
+  loop_control: {label: "{{ item.path }}"}
   diff: false
-  when: zkfs_changes.last_logins | length > 0
 
 # A mount's service starts even if no server answers, so only this task proves that the mount works.
 - name: Look for unsafe settings
@@ -28,4 +30,16 @@
   loop: "{{ zkserver_checks | default([]) + zkfs_checks | default([]) }}"
   loop_control: {label: "{{ item | join(' ') }}"}
   changed_when: false
+  when: not ansible_check_mode
+
+- name: Say what to do next
+  ansible.builtin.debug:
+    msg: "{{ zkfs_plan.next_steps + zkfs_plan.notes + (denied if zkfs_walk.denied_count | default(0) > 0 else []) }}"
+  vars:
+    denied:
+      - >-
+        The publisher may not change the ACLs of {{ zkfs_walk.denied_count | default(0) }} znodes, so they and the znodes below them
+        may still admit an old password. Delete them, or have their owner set their ACLs. The first are
+        {{ zkfs_walk.first_denied | default([]) | join(', ') }}
+  run_once: true
   when: not ansible_check_mode

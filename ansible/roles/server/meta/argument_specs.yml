@@ -1,4 +1,5 @@
 ---
+# No option is required, because Ansible checks them even in a run whose tags skip the plan.
 argument_specs:
   main:
     short_description: Carries out the plan on the servers
@@ -6,9 +7,7 @@ argument_specs:
     options:
       zkfs_plan:
         type: dict
-        required: true
         description: The plan that the role zkfs.hosts.plan has made in the same run.
       zkfs_found:
         type: dict
-        required: true
         description: What that role has read from the host.

@@ -3,6 +3,8 @@
   zkfs.hosts.server_wait:
     members: "{{ zkfs_plan.members }}"
     timeout: "{{ zkfs_changes.timeout }}"
+    data_dir: "{{ zkfs_changes.data_dir }}"
+    log_dir: "{{ zkfs_changes.log_dir }}"
   when: not zkfs_plan.is_settled and not ansible_check_mode
 
 - name: Record on the server that the ensemble exists
@@ -10,17 +12,9 @@
   when: zkfs_changes.lacks_formed
 
 - name: Record on the control machine that the ensemble exists
-  delegate_to: localhost
-  become: false
-  vars: {ansible_become: false}
+  zkfs.hosts.store_secrets: {part: formed}
   run_once: true
   when: not zkfs_plan.has_formed
-  block:
-    - name: Create the directory of the secrets
-      ansible.builtin.file: {path: "{{ zkfs_plan.secrets }}", state: directory, mode: "0700"}
-
-    - name: Create the file formed
-      ansible.builtin.copy: {content: "", dest: "{{ zkfs_plan.secrets }}/formed", mode: "0600"}
 
 - name: Close the top of the tree, and create the subtree
   zkfs.hosts.znodes:

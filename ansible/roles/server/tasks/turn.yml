@@ -3,6 +3,8 @@
   zkfs.hosts.server_wait:
     has_served: "{{ zkfs_plan.steps[inventory_hostname] == 'restart' }}"
     timeout: "{{ zkfs_changes.timeout }}"
+    data_dir: "{{ zkfs_changes.data_dir }}"
+    log_dir: "{{ zkfs_changes.log_dir }}"
   when: zkfs_changes.is_outdated and zkfs_changes.is_installed and not ansible_check_mode
 
 - name: Record that the server needs a restart
@@ -18,6 +20,8 @@
     id: "{{ zkfs_changes.id }}"
     founds: "{{ zkfs_plan.steps[inventory_hostname] == 'found' }}"
     timeout: "{{ zkfs_changes.timeout }}"
+    data_dir: "{{ zkfs_changes.data_dir }}"
+    log_dir: "{{ zkfs_changes.log_dir }}"
   when: zkfs_plan.steps[inventory_hostname] in ['found', 'join']
 
 - name: Write zoo.cfg
@@ -35,3 +39,5 @@
     stamp: "{{ zkfs_changes.stamp }}"
     has_served: "{{ zkfs_plan.steps[inventory_hostname] == 'restart' }}"
     timeout: "{{ zkfs_changes.timeout }}"
+    data_dir: "{{ zkfs_changes.data_dir }}"
+    log_dir: "{{ zkfs_changes.log_dir }}"
