@@ -10,7 +10,7 @@ import pytest
 
 pytest.register_assert_rewrite("deployment")
 
-from deployment import REPO, Deployment, read_block  # noqa: E402
+from deployment import REPO, SPARES, Deployment, read_block  # noqa: E402
 
 
 def pytest_collection_modifyitems(items):
@@ -40,6 +40,13 @@ def deployed(fleet):
         fleet.deploy()
     fleet.await_roles()
     return fleet
+
+
+@pytest.fixture
+def spares(fleet):
+    """The test creates the spare hosts itself."""
+    yield fleet
+    fleet.fleet("halt", *SPARES)
 
 
 def pytest_terminal_summary(terminalreporter):

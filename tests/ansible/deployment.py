@@ -31,6 +31,12 @@ def with_servers(*servers):
     return re.sub(r"(zk\d zkserver_id=\d\n)+", lines, INVENTORY)
 
 
+# The scenarios that need a deployment of their own put it on these hosts.
+SPARES = ["zk5", "zk6", "zk7"]
+SPARE_INVENTORY = with_servers("zk5:1", "zk6:2", "zk7:3").replace("\nci\n", "\nzk5\n").replace("web[1:2]", "zk6") + "[zkfs_writers]\nzk5\nzk7\n"
+FOLLOW_PORT = [{"name": "port", "source": "port", "to": "/etc/port"}]
+
+
 def wait_for(condition, timeout=90):
     end = time.monotonic() + timeout
     while not (result := condition()):
@@ -95,9 +101,9 @@ class Deployment:
         """Gives all hosts these variables in all later runs."""
         return self.write(f"group_vars/all/{name}.json", json.dumps(variables))
 
-    def start_play(self, *arguments, inventory=INVENTORY, directory=".", **variables):
+    def start_play(self, *arguments, inventory=INVENTORY, directory=".", environment=(), **variables):
         path = self.write(f"{directory}/hosts", inventory)
-        return self.start("run", "ansible-playbook", "-i", path, "zkfs.hosts.deploy", "-e", json.dumps(variables), *arguments)
+        return self.start("run", *environment, "ansible-playbook", "-i", path, "zkfs.hosts.deploy", "-e", json.dumps(variables), *arguments)
 
     def play(self, *arguments, **options):
         return self.finish(self.start_play(*arguments, **options))
@@ -165,6 +171,41 @@ class Deployment:
         assert set(json.loads(listing.output)["children"]) == set(acknowledged)
         self.on(publisher, f"rm -r {directory}")
 
+    @contextlib.contextmanager
+    def under_lock(self, holder, rival):
+        """One writer holds a lock during the block, and the other must not get it until then."""
+        lock = "zkfsctl lock /mnt/zk_shared/jobs/nightly --"
+        self.on(holder, f"rm -f /run/held; systemd-run --unit=holder {lock} sh -c 'touch /run/held; exec sleep inf'")
+        wait_for(lambda: self.succeeds(holder, "test -e /run/held"))
+        self.on(rival, f"rm -f /run/moved; systemd-run --unit=rival {lock} touch /run/moved")
+        yield
+        self.on(rival, "systemctl is-active rival; test ! -e /run/moved")
+        self.on(holder, "systemctl is-active holder; systemctl stop holder")
+        wait_for(lambda: self.succeeds(rival, "test -e /run/moved"))
+
+    def check_port(self, port):
+        """Publishes the source of FOLLOW_PORT on the spare hosts."""
+        self.on("zk5", f"echo {port} | zkfsctl publish - /mnt/zk/port --group /mnt/zk/rollouts/port")
+        assert self.on("zk6", "cat /etc/port") == str(port)
+
+    def make_newer(self, directory):
+        """Packs the programs of the release as a later version, and returns that version."""
+        return self.sh(f"""
+            rm -rf {directory}; mkdir -p {directory}
+            for package in release/*.deb; do
+                name=$(dpkg-deb -f $package Package) version=$(dpkg-deb -f $package Version).1
+                dpkg-deb -R $package {directory}/tree
+                sed -i "s/^Version: .*/Version: $version/" {directory}/tree/DEBIAN/control
+                dpkg-deb -Znone -b {directory}/tree {directory}/${{name}}_${{version}}_${{package##*_}} >/dev/null
+                rm -r {directory}/tree
+            done
+            echo $version""")
+
+    def list_versions(self, host):
+        """Returns the installed packages of zkfs, and fails if the server or a mount runs a program that has been replaced."""
+        self.on(host, "! for pid in $(systemctl show -P MainPID zkserver 'zkfs@*'); do readlink /proc/$pid/exe; done | grep deleted")
+        return dict(re.findall(r"^installed (\S+) (\S+)$", self.on(host, "dpkg-query -Wf '${db:Status-Status} ${Package} ${Version}\\n' 'zk*'"), re.M))
+
     def zkcli(self, host, login, command):
         """Runs zkcli on a client's host, with a login of that host or with none."""
         options = "tls,tls_ca=/etc/zkfs/ca.pem,tls_cert=/etc/zkfs/host.pem" + (f",auth_file=/etc/zkfs/{login}.auth" if login else "")
@@ -173,7 +214,7 @@ class Deployment:
 
     def list_secrets(self):
         """Returns each password, and each full line of the keys and certificates."""
-        lines = {line for path in self.secrets.iterdir() for line in path.read_text().splitlines()}
+        lines = {line for path in self.secrets.iterdir() if path.name != "deployment.txt" for line in path.read_text().splitlines()}
         return {line for line in lines if len(line) >= 32 and not line.startswith("-----")}
 
     def check_no_leak(self, output, secrets, hosts=HOSTS):

@@ -14,7 +14,7 @@ FOLLOW = [
 
 @pytest.fixture(scope="module")
 def web3(fleet):
-    """web3 follows three sources, and is a writer like ci."""
+    """web3 follows four sources, and is a writer like ci."""
     if not (fleet.secrets / "formed").exists():
         fleet.deploy()
     fleet.fleet("create", "web3")
@@ -37,6 +37,13 @@ def test_a_host_follows_a_file_and_a_directory(web3):
     assert web3.on("web3", "cat /run/loaded") == web3.on("ci", "cat /mnt/zk/shop/conf/shop.ini")
     run = web3.attempt("on", "ci", "cd $(mktemp -d); echo x >other; zkfsctl publish . /mnt/zk/shop/conf --group /mnt/zk/rollouts/shop")
     assert run.status == 1 and "web3 refused" in run.output, run
+
+
+def test_only_root_can_read_a_published_key(web3):
+    web3.sh("echo private >site.pem\n" + read_block("ssh ci sudo zkfsctl publish - /mnt/zk/tls"))
+    assert web3.on("web3", "cat /etc/site.pem; stat -c %a /etc/site.pem").split() == ["private", "600"]
+    run = web3.attempt("on", "web3", "setpriv --reuid=nobody --regid=zkfs --clear-groups sh -c 'ls /mnt/zk/tls; cat /mnt/zk/tls/site.pem'")
+    assert run.output.splitlines() == ["site.pem", "cat: /mnt/zk/tls/site.pem: Permission denied"]
 
 
 def test_writers_lock_and_register(web3):

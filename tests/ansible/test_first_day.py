@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Six bare hosts get the deployment of docs/ansible.md. The tests run in order."""
+import re
+
 from deployment import ADMIN, FOLLOWERS, HOSTS, INVENTORY, SERVERS, read_block, with_servers
 
 
@@ -24,6 +26,7 @@ def test_one_run_deploys_bare_hosts_and_shows_no_secret(fleet):
     fleet.write("hosts", INVENTORY)
     output = fleet.sh("export ANSIBLE_VERBOSITY=6 ANSIBLE_DIFF_ALWAYS=1\n" + read_block("ansible-playbook"))
     assert "SSH: EXEC" in output and "+strictMembership=true" in output
+    assert f"Back up {fleet.secrets}," in output
     fleet.check_no_leak(output, fleet.list_secrets())
     assert {path.stat().st_mode & 0o077 for path in [fleet.secrets, *fleet.secrets.iterdir()]} == {0}
 
@@ -33,6 +36,13 @@ def test_a_good_version_rolls_out_and_a_bad_one_is_rolled_back(deployed):
     run = deployed.publish_page("bad", status=500)
     assert run.status == 1 and "the previous value is restored" in run.output, run
     assert [deployed.on(host, "curl -sS http://localhost/") for host in FOLLOWERS] == ["good", "good"]
+
+
+def test_the_commands_of_the_guide_and_of_the_run_work(deployed):
+    assert "web" in deployed.sh(read_block("ssh ci sudo zkcli"))
+    publish, zkcli = re.findall(r'"    (zk.*)"', deployed.deploy("--limit", "web1").output)
+    assert "web" in deployed.on("ci", zkcli)
+    assert "web2 applied" in deployed.on("ci", f"sed s/good/better/ /mnt/zk/web/nginx.conf >/root/new; {publish.replace('SOURCE', '/root/new')}")
 
 
 def test_every_host_passes_the_strict_checks(deployed):

@@ -43,7 +43,7 @@ def test_the_passwords_change_under_writes(deployed):
     deployed.check_rollout("before")
     old = {login: (deployed.secrets / f"{login}.password").read_text().strip() for login in LOGINS}
     before = deployed.start_times()
-    script = read_block("mv secrets/follower.password").splitlines()
+    script = read_block("mv secrets/follower.password").replace(" &&\n", "\n").splitlines()
     deployed.sh("\n".join(script[0].replace("follower", login) for login in LOGINS))
     deployed.refuses("A change of a password needs all hosts", "--limit", "web1")
     with deployed.under_writes():
@@ -88,7 +88,7 @@ def test_expired_certificates_are_replaced_without_a_quorum(deployed):
 
 
 def test_the_ca_changes_under_writes(deployed):
-    script = read_block("mv secrets/ca.pem").splitlines()
+    script = read_block("mv secrets/ca.pem").replace(" &&\n", "\n").splitlines()
     old = read_served_certificate(deployed, "zk1")
     with deployed.under_writes():
         assert "Run the playbook again" in deployed.sh("\n".join(script[:2]))
@@ -130,3 +130,17 @@ def test_secrets_come_from_ansible_vault(deployed):
     deployed.check_no_leak(run.output, deployed.list_secrets())
     assert not (deployed.home / "vault/secrets").exists()
     deployed.check_rollout("from the vault")
+
+
+def test_a_renewal_is_encrypted_like_the_other_secrets(deployed):
+    deployed.sh("""
+        rm -rf encrypted; cp -a secrets encrypted; rm encrypted/.gitignore
+        echo sesame >vault-key
+        ansible-vault encrypt --vault-password-file vault-key encrypted/*.{pem,key,password}""")
+    options = {"zkfs_secrets": "encrypted", "zkfs_renewal_days": 366, "zkfs_certificate_days": 800}
+    deployed.refuses("Ansible Vault cannot decrypt", "--limit", "web1", **options)
+    deployed.sh("rm -f encrypted/*.bak")
+    assert deployed.deploy("--limit", "web1", "--vault-password-file", "vault-key", **options).changed == {"web1"}
+    assert [path.name for path in (deployed.home / "encrypted").iterdir() if "PRIVATE KEY" in path.read_text()] == []
+    assert deployed.sh("ansible-vault view --vault-password-file vault-key encrypted/web1.pem") in deployed.on("web1", "cat /etc/zkfs/host.pem")
+    deployed.deploy("--limit", "web1")

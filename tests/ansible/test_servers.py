@@ -42,20 +42,11 @@ def holding_start(fleet, server):
 
 
 def test_a_new_version_is_installed_under_writes_with_the_leader_last(deployed):
-    deployed.sh("""
-        rm -rf newer; mkdir newer
-        for package in release/*.deb; do
-            name=$(dpkg-deb -f $package Package) version=$(dpkg-deb -f $package Version).1
-            dpkg-deb -R $package newer/tree
-            sed -i "s/^Version: .*/Version: $version/" newer/tree/DEBIAN/control
-            dpkg-deb -Znone -b newer/tree newer/${name}_${version}_${package##*_}
-            rm -r newer/tree
-        done""")
+    version = deployed.make_newer("newer")
     deployed.set_variables("setting")
     (deployed.home / "release").rename(deployed.home / "older")
     (deployed.home / "newer").rename(deployed.home / "release")
     deployed.sh("mv older/*.tar.gz release; rm -r older")
-    version = deployed.sh("dpkg-deb -f release/zkcli_*.deb Version")
     order, before = deployed.await_roles(), deployed.start_times()
     followers = deployed.start_times(FOLLOWERS, "zkfsctl-follow-nginx")
     with deployed.under_writes():
