@@ -27,7 +27,7 @@ static void fini(struct new_file *f)
     free(f->tmp_path);
 }
 
-int new_file_open(const struct fsops *fs, const char *path, struct new_file *f)
+int new_file_open_like(const struct fsops *fs, const char *path, int like_fd, struct new_file *f)
 {
     if (access(path, F_OK) == 0) {
         return -EEXIST;
@@ -35,13 +35,20 @@ int new_file_open(const struct fsops *fs, const char *path, struct new_file *f)
     *f = (struct new_file){
         .fs = fs, .path = xstrdup(path), .tmp_path = xasprintf("%s.tmp", path), .pending = BUF_EMPTY
     };
-    f->fd = fs->open(fs->ctx, f->tmp_path, FS_CREATE);
+    fs->unlink(fs->ctx, f->tmp_path); /* an interrupted command may have left it */
+    f->fd = like_fd >= 0 ? fs->create_like(fs->ctx, f->tmp_path, like_fd)
+                         : fs->open(fs->ctx, f->tmp_path, FS_CREATE);
     if (f->fd < 0) {
         int err = f->fd;
         fini(f);
         return err;
     }
     return 0;
+}
+
+int new_file_open(const struct fsops *fs, const char *path, struct new_file *f)
+{
+    return new_file_open_like(fs, path, -1, f);
 }
 
 static int flush(struct new_file *f)

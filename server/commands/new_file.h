@@ -22,6 +22,8 @@ struct new_file {
 
 /* 0; -EEXIST if there is one of that name; or -errno. On success end it with commit or abort. */
 int new_file_open(const struct fsops *fs, const char *path, struct new_file *f);
+/* The same for a file that will hold bytes of the open file like_fd: see create_like in fsops.h. */
+int new_file_open_like(const struct fsops *fs, const char *path, int like_fd, struct new_file *f);
 int new_file_write(struct new_file *f, const void *data, size_t len);
 /* Both free what f owns. A failed commit leaves nothing behind. */
 int new_file_commit(struct new_file *f);

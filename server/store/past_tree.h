@@ -12,7 +12,8 @@
  * instead. If the subtree already contains a later change, an older snapshot is used.
  *
  * A history that was set aside (replaced.h) may end with txns of the history that replaced it. In
- * that case, its end is taken to be the last state that a digest or a snapshot confirms.
+ * that case, its end is taken to be the last state that a digest or a snapshot confirms. If its
+ * log is damaged, it ends before the damage.
  *
  * If the point lies in a gap of the log, the result is the state before the gap, provided that the
  * subtree is the same after the gap.
@@ -22,7 +23,7 @@
 struct past_tree {
     int64_t zxid;    /* the zxid of the last txn that was applied to the tree */
     int64_t time_ms; /* the time of the last txn, or 0 (unknown) if no txn followed the snapshot */
-    /* True if the log continues with txns of a different history, which were not applied. */
+    /* True if the log continues with damage or with a different history, which was not applied. */
     bool is_cut_short;
 };
 

@@ -19,6 +19,8 @@ enum {
     ZEROS_BYTES = 256 * 1024,
 };
 
+const uint8_t txnlog_header[TXNLOG_HEADER_BYTES] = { 'Z', 'K', 'L', 'G', 0, 0, 0, TXNLOG_VERSION };
+
 struct txnlog {
     const struct fsops *fs;
     char *dir;
@@ -70,13 +72,6 @@ static int fail(struct txnlog *log, int rc)
     return rc;
 }
 
-static void put_file_header(struct buf *b)
-{
-    put_int(b, TXNLOG_MAGIC);
-    put_int(b, TXNLOG_VERSION);
-    put_long(b, 0); /* database id: never used */
-}
-
 static int64_t entry_zxid(const void *entry, size_t len)
 {
     struct wire w;
@@ -101,7 +96,7 @@ int txnlog_append(struct txnlog *log, int64_t zxid, const void *entry, size_t le
     if (buf_readable(&log->batch) == 0) {
         log->first_zxid = zxid;
         if (log->fd < 0) {
-            put_file_header(&log->batch);
+            buf_append(&log->batch, txnlog_header, TXNLOG_HEADER_BYTES);
         }
     }
     put_long(&log->batch, libdeflate_adler32(1, entry, len));

@@ -37,6 +37,9 @@ enum {
     TXNLOG_BATCH_BYTES_MAX = 1 << 20,
 };
 
+/* The header of a new file: the magic number, the version, and a database id of 0. */
+extern const uint8_t txnlog_header[TXNLOG_HEADER_BYTES];
+
 struct txnlog_options {
     int64_t prealloc_bytes; /* step by which a file grows ahead of its content; 0: off */
     int64_t file_bytes_max; /* roll when a file has grown past this; 0: never */

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#ifndef SERVER_STORE_TXNLOG_ADVICE_H
+#define SERVER_STORE_TXNLOG_ADVICE_H
+
+/*
+ * Chooses the repair to advise for a damaged log file. The first of these that applies wins:
+ *
+ *      only the header is damaged              write the magic number again    loses nothing
+ *      the snapshot has the damaged txns       txnlog recover --covered        loses nothing
+ *      the next file begins where this ends    txnlog chop                     loses nothing
+ *      otherwise                               txnlog chop, or move files away
+ *
+ * A repair deals with one damaged place, and the next start judges the log again. These functions
+ * only read files.
+ */
+#include "server/store/txnlog_file.h"
+
+struct txnlog_damage {
+    const struct fsops *fs;
+    const char *path;
+    size_t entry_bytes_max;
+    int64_t offset;         /* of the record that cannot be read, or 0 for the file's header */
+    int64_t previous_zxid;  /* of the last valid record before the damage, or 0 */
+    int64_t snapshot_zxid;  /* the server does not need the txns up to this zxid */
+    int64_t next_file_zxid; /* the first zxid of the next log file, or 0 if there is none */
+};
+
+/* Returns the advice in whole sentences. The caller frees it. */
+char *txnlog_advise(const struct txnlog_damage *damage);
+
+/* Returns the advice for a file that seems to end at the offset, although txns are missing between
+ * it and the next file. Returns NULL unless valid txns after the offset lead up to that file. Any
+ * other txns there are the remains of a torn write, and a repair must not bring them back. */
+char *txnlog_advise_on_gap(const struct txnlog_damage *damage);
+
+/* Returns true if damaged txns may be removed from a log that continues at next_zxid, given a
+ * snapshot of covered_zxid. A gap before the first txn of an epoch is never allowed, because the
+ * zxids would not reveal it to a server that lacks that snapshot (S8). */
+bool txnlog_is_covered(int64_t next_zxid, int64_t covered_zxid);
+
+#endif

@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the messages about a damaged log literally, and checks that the tools give no wrong answer about one."""
+import os
+import re
+import shutil
+import stat
+import struct
+
+import pytest
+
+from harness import privileges
+from harness import rawzk as z
+from harness.bench import ZKSERVER
+from harness.servers import NEVER_MS
+
+COUNT = 40  # The znode /N is created by the txn with zxid N, from 2 on.
+ALL = set(range(2, COUNT + 1))
+ACL = "system.posix_acl_access"
+
+
+def create(conn, numbers):
+    for number in numbers:
+        conn.ok(z.CREATE, z.create_body(f"/{number}", b"value"))
+
+
+def numbers_in(text):
+    return {int(number) for number in re.findall(r'[ "]/(\d+)[,"]', text)}
+
+
+def tool(bench, *words, status=0):
+    done = bench.run([ZKSERVER, *words], check=False)
+    assert done.returncode == status, done.stderr
+    return done
+
+
+class Stopped:
+    """A killed server with all txns in log.1. If snapshot_zxid is given, there is a snapshot from the middle of that file."""
+
+    def __init__(self, bench, new_server, snapshot_zxid=None, **settings):
+        self.bench = bench
+        self.server = new_server("zkserver", preAllocSize=64, maxSessionTimeout=NEVER_MS, **settings).start()
+        self.files = self.server.data / "version-2"
+        self.log = self.files / "log.1"
+        conn = self.server.raw()
+        create(conn, sorted(ALL))
+        self.server.kill9()
+        if snapshot_zxid:
+            whole = self.log.read_bytes()
+            self.log.write_bytes(whole[: self.offset(snapshot_zxid + 1)])
+            tool(bench, "snapshot", self.server.config)
+            self.log.write_bytes(whole)
+
+    def offset(self, zxid):
+        data, at = self.log.read_bytes(), 16
+        for _ in range(zxid - 1):
+            at += 13 + int.from_bytes(data[at + 8 : at + 12], "big")
+        return at
+
+    def overwrite(self, offset, data):
+        with self.log.open("r+b") as file:
+            file.seek(offset)
+            file.write(data)
+
+    def damage(self, kind, zxid):
+        at = self.offset(zxid)
+        self.overwrite(*{"value": (at + 50, b"\xff"), "head": (at, bytes(12)), "length": (at + 11, b"\1"),
+                         "sign": (at + 8, b"\xff"), "sector": (at, bytes(1024 - at % 512)), "header": (0, b"JUNK")}[kind])
+
+    def refusal(self):
+        return tool(self.bench, "start-foreground", self.server.config, status=1).stderr
+
+    def paste(self, pattern, message):
+        """Runs a command of a message in a shell."""
+        command = re.search(pattern, message)[1]
+        return self.bench.run(["sh", "-c", f'PATH="{ZKSERVER.parent}:$PATH"; {command}'])
+
+    def served(self, server=None):
+        server = (server or self.server).start()
+        return {int(name) for name in server.raw().ok(z.GET_CHILDREN, z.watched("/")) if name.isdigit()}
+
+
+@pytest.fixture
+def stopped(bench, new_server):
+    return lambda *args, **settings: Stopped(bench, new_server, *args, **settings)
+
+
+def chop_as_advised(s):
+    said = s.paste("(zkserver txnlog chop .*), and move", s.refusal()).stderr
+    s.paste("`(mv .*?)`", said)
+    return said
+
+
+def test_truncated_txns_can_be_read_from_the_copy(bench, stopped):
+    bench.expect_log("valid txns follow the damage; truncating the log there")
+    s = stopped()
+    s.damage("sector", 10)
+    assert "is damaged after zxid 0x9" in tool(bench, "last-zxid", s.server.config).stderr
+    assert "after zxid 0x9 are left out" in tool(bench, "export", "/", s.server.config).stderr
+    assert "valid txns follow" in tool(bench, "txnlog", "dump", s.log).stderr
+    assert s.served() == set(range(2, 10))
+    assert numbers_in(s.paste("run: (zkserver txnlog dump .*)", s.server.process.log()).stdout) >= set(range(22, COUNT + 1))
+
+
+@pytest.mark.parametrize("kind", ["header", "value", "head"])
+def test_advised_repair_loses_nothing(stopped, kind):
+    s = stopped(20)
+    s.damage(kind, 10)
+    s.log.with_name("log.1.fixed").touch()
+    s.paste("loses no .*? `(.*?)`", s.refusal())
+    assert s.served() == ALL
+
+
+def test_wrong_covered_zxid_does_not_let_the_server_start(bench, stopped):
+    s = stopped(5)
+    s.damage("value", 10)
+    damaged = s.log.read_bytes()
+    assert "no damage can safely be removed" in tool(bench, "txnlog", "recover", "--covered=9", s.log, status=1).stderr
+    tool(bench, "txnlog", "recover", "--covered=10", s.log)
+    assert "the txns after 0x9 are missing" in s.refusal()
+    assert (s.files / "damaged-until-a.log.1").read_bytes() == damaged
+
+
+@pytest.mark.parametrize("kind", ["head", "length", "sign"])
+def test_chop_works_as_advised_and_gives_up_no_wanted_txn(bench, stopped, kind):
+    s = stopped()
+    s.damage(kind, 10)
+    damaged = s.log.read_bytes()
+    assert "pass -z 0x9" in tool(bench, "txnlog", "chop", "-z", "30", s.log, status=1).stderr
+    assert s.log.read_bytes() == damaged
+    said = chop_as_advised(s)
+    assert numbers_in(s.paste("`(zkserver txnlog dump .*?)`", said).stdout) == ALL - {10}
+    assert s.served() == set(range(2, 10))
+
+
+@pytest.mark.apache
+@pytest.mark.apache_ci
+def test_apache_starts_on_repaired_files(stopped, new_server):
+    s = stopped(20)
+    s.damage("value", 30)
+    s.damage("value", 10)
+    s.paste("loses no .*? `(.*?)`", s.refusal())
+    chop_as_advised(s)
+    assert s.served(new_server("apache", "apache", data=s.server.data)) == set(range(2, 30))
+
+
+def test_last_zxid_needs_the_log_or_a_valid_snapshot(bench, stopped):
+    s = stopped()
+    snapshot = tool(bench, "snapshot", s.server.config).stdout.strip()
+    s.damage("value", 10)
+    done = tool(bench, "last-zxid", s.server.config)
+    assert (done.stdout, done.stderr) == (f"{COUNT:#x}\n", "")
+    os.truncate(snapshot, 100)
+    assert tool(bench, "last-zxid", s.server.config, status=1).stdout == ""
+    os.truncate(s.log, s.offset(10))
+    done = tool(bench, "last-zxid", s.server.config)
+    assert done.stdout == "0x9\n" and f"{snapshot} does not count" in done.stderr
+
+
+@pytest.mark.parametrize("digests", ["true", "false"])
+def test_export_of_old_data_has_the_writes_before_the_damage(bench, stopped, digests):
+    s = stopped(digest__enabled=digests)
+    s.damage("value", 30)
+    tool(bench, "initialize", "--force", s.server.config)
+    done = tool(bench, "export", "/", *s.server.data.glob("version-2.before-*"))
+    assert numbers_in(done.stdout) == set(range(2, 30)) and "after zxid 0x1d are left out" in done.stderr
+
+
+def access(file):
+    status = file.stat()
+    return status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), os.getxattr(file, ACL) if ACL in os.listxattr(file) else None
+
+
+def acl_with_reader(uid):
+    """Returns an ACL in the kernel's format, with which only the owner and `uid` can read."""
+    entries = [(0x01, 6, 0), (0x02, 4, uid), (0x04, 0, 0), (0x10, 4, 0), (0x20, 0, 0)]
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *entry) for entry in entries)
+
+
+@pytest.mark.parametrize("restriction", ["mode", "owner", "acl", "default acl"])
+def test_copies_are_no_more_readable_than_their_log(bench, stopped, restriction):
+    s = stopped()
+    if restriction == "mode":
+        s.log.chmod(0o600)
+    elif restriction == "owner":
+        privileges.require(privileges.USERS)
+        shutil.chown(s.log, 1, 2)
+    elif restriction == "acl":
+        os.setxattr(s.log, ACL, acl_with_reader(os.getuid()))
+    else:
+        os.setxattr(s.files, "system.posix_acl_default", acl_with_reader(os.getuid()))
+    expected = access(s.log)
+    s.damage("sector", 20)
+    tool(bench, "snapshot", s.server.config)
+    s.damage("value", 10)
+    tool(bench, "txnlog", "chop", "-z", "9", s.log)
+    assert [access(file) for file in (s.log, *s.files.glob("damaged-*"))] == [expected] * 2
+
+
+def test_damaged_epoch_file_is_not_to_be_deleted(bench, new_ensemble):
+    member = new_ensemble().servers[0]
+    (member.data / "version-2").mkdir()
+    (member.data / "version-2/currentEpoch").write_text("junk")
+    assert 'Do not delete or edit them, but follow "Damaged files"' in tool(bench, "start-foreground", member.config, status=1).stderr

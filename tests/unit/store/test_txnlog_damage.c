@@ -1,0 +1,526 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests what recovery keeps of a damaged log, what it advises, and what readers report. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log_tap.h"
+#include "common/prng.h"
+#include "common/xalloc.h"
+#include "server/store/recovery.h"
+#include "server/store/txnlog_end.h"
+#include "server/store/txnlog_file.h"
+#include "tests/lib/log_fixture.h"
+
+#define DIR "/d/version-2"
+#define LOG DIR "/log.1"
+
+enum { SECTOR_BYTES = 512, IN_ENTRY = 60, SEEDS = 3000, RECORDS_MAX = 40 };
+
+static const int64_t epoch_2 = INT64_C(2) << 32;
+
+/* ---- helpers --------------------------------------------------------------------------------- */
+
+struct start {
+    int rc;
+    int64_t zxid;
+    char warnings[4096];
+};
+
+static void collect_warning(void *arg, enum log_level level, const char *text)
+{
+    struct start *s = arg;
+    size_t len = strlen(s->warnings);
+    if (level == LOG_WARN) {
+        snprintf(s->warnings + len, sizeof(s->warnings) - len, "%s\n", text);
+    }
+}
+
+static struct start start_on(const struct fsops *fs)
+{
+    const struct recovery_options options = {
+        .data_dir = "/d",
+        .log_dir = "/d",
+        .frame_bytes_max = FIXTURE_ENTRY_MAX / 2,
+    };
+    struct start s = { 0 };
+    struct recovery out;
+    log_set_tap(collect_warning, &s);
+    s.rc = recovery_run(fs, &options, &out);
+    log_set_tap(NULL, NULL);
+    s.zxid = out.last_zxid;
+    recovery_fini(&out);
+    return s;
+}
+
+static struct start start(struct fake_fs *f)
+{
+    return start_on(fake_fs_ops(f));
+}
+
+/* Sets *state to a disk with an empty database. */
+static int setup(void **state)
+{
+    fixture_setup(state);
+    return start(*state).rc;
+}
+
+static size_t record_at(struct fake_fs *f, const char *path, size_t index)
+{
+    size_t len;
+    const uint8_t *data = fake_fs_get(f, path, &len);
+    size_t offset = TXNLOG_HEADER_BYTES;
+    for (size_t i = 0; i < index; i++) {
+        offset += TXNLOG_RECORD_EXTRA_BYTES + ((size_t)data[offset + 10] << 8 | data[offset + 11]);
+    }
+    return offset;
+}
+
+static void zero(struct fake_fs *f, const char *path, size_t start, size_t end)
+{
+    for (size_t at = start; at < end && at < fixture_size(f, path); at++) {
+        fixture_poke(f, path, at, 0);
+    }
+}
+
+static size_t sector_end(size_t offset)
+{
+    return (offset / SECTOR_BYTES + 1) * SECTOR_BYTES;
+}
+
+struct copies {
+    size_t count;
+    char paths[2][64];
+};
+
+static void collect_copy(void *arg, const char *name)
+{
+    struct copies *c = arg;
+    if (strncmp(name, "damaged", strlen("damaged")) == 0) {
+        assert_true(c->count < 2);
+        snprintf(c->paths[c->count++], sizeof(c->paths[0]), DIR "/%s", name);
+    }
+}
+
+static struct copies find_copies(struct fake_fs *f)
+{
+    struct copies c = { 0 };
+    const struct fsops *fs = fake_fs_ops(f);
+    assert_int_equal(fs->list_dir(fs->ctx, DIR, collect_copy, &c), 0);
+    return c;
+}
+
+static void assert_has(const char *text, const char *part)
+{
+    if (!strstr(text, part)) {
+        fail_msg("\"%s\" is not in: %s", part, text);
+    }
+}
+
+/* ---- random damage --------------------------------------------------------------------------- */
+
+/* The newest log file of a random run. */
+struct sample {
+    const char *path;
+    uint8_t *bytes; /* owned; the content after the damage */
+    size_t len;
+    size_t ends[RECORDS_MAX + 1]; /* where the header and each record ended before the damage */
+    size_t count;                 /* of records */
+};
+
+static struct sample write_sample(struct fake_fs *f, struct prng *random)
+{
+    int64_t last = prng_below(random, 2) ? 5 : 0;
+    struct sample s = { .path = last ? DIR "/log.6" : LOG,
+                        .ends = { TXNLOG_HEADER_BYTES },
+                        .count = 1 + prng_below(random, RECORDS_MAX) };
+    if (last > 0) {
+        fixture_write_log(f, DIR, 1, last);
+    }
+    const struct txnlog_options options = { .force_sync = true,
+                                            .prealloc_bytes = prng_below(random, 2) ? 8192 : 0 };
+    struct txnlog *log = txnlog_new(fake_fs_ops(f), DIR, &options, last);
+    for (size_t i = 1; i <= s.count; i++) {
+        struct buf entry = BUF_EMPTY;
+        fixture_entry(&entry, ++last, prng_below(random, prng_below(random, 4) ? 40 : 1500));
+        assert_int_equal(txnlog_append(log, last, buf_head(&entry), buf_readable(&entry)), 0);
+        s.ends[i] = s.ends[i - 1] + TXNLOG_RECORD_EXTRA_BYTES + buf_readable(&entry);
+        buf_fini(&entry);
+    }
+    assert_int_equal(txnlog_commit(log), 0);
+    txnlog_free(log);
+    const uint8_t *bytes = fake_fs_get(f, s.path, &s.len);
+    s.bytes = xmemdup(bytes, s.len);
+    return s;
+}
+
+/* Damages one place, preferably near the start of a record and near the end of the log. */
+static void damage_sample(struct sample *s, struct prng *random)
+{
+    size_t back = prng_below(random, prng_below(random, 2) ? 2 : s->count) % s->count;
+    size_t record = s->ends[s->count - 1 - back];
+    size_t span = s->ends[s->count - back] - record;
+    size_t at = record + prng_below(random, prng_below(random, 2) ? 12 : span);
+    size_t end = sector_end(at) < s->len ? sector_end(at) : s->len;
+    size_t sector = at - at % SECTOR_BYTES;
+    switch (prng_below(random, 4)) {
+    case 0:
+        s->bytes[at] ^= (uint8_t)(1U << prng_below(random, 8));
+        break;
+    case 1:
+        memset(s->bytes + sector, 0, end - sector);
+        break;
+    case 2:
+        memset(s->bytes + record, 0, end - record);
+        break;
+    default:
+        for (size_t i = sector; i < end; i++) {
+            s->bytes[i] = (uint8_t)prng_next(random);
+        }
+    }
+}
+
+/* Ends the content at a random byte, as a crash during a write does. */
+static void interrupt_sample(struct sample *s, struct prng *random)
+{
+    size_t start = prng_below(random, 2) ? s->ends[s->count - 1] : 0;
+    size_t at = start + prng_below(random, s->ends[s->count] - start + 1);
+    memset(s->bytes + at, 0, s->len - at);
+    s->len = prng_below(random, 2) || at < TXNLOG_HEADER_BYTES ? at : s->len;
+}
+
+/* Returns true if the bytes from start to end are less than one of the records that were written. */
+static bool is_part_of_one_record(const struct sample *s, size_t start, size_t end)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (s->ends[i] == start) {
+            return end < s->ends[i + 1];
+        }
+    }
+    return end <= start + TXNLOG_RECORD_HEAD_BYTES;
+}
+
+/* Checks the files after a successful start. Returns true if there is a copy. */
+static bool check_kept(struct fake_fs *f, const struct sample *s, const struct start *got)
+{
+    size_t start = fake_fs_has(f, s->path) ? fixture_size(f, s->path) : TXNLOG_HEADER_BYTES;
+    size_t end = s->len;
+    while (end > start && s->bytes[end - 1] == 0) {
+        end--;
+    }
+    struct copies copies = find_copies(f);
+    if (copies.count == 0) {
+        assert_true(end <= start || is_part_of_one_record(s, start, end));
+        assert_null(strstr(got->warnings, "lost"));
+        return false;
+    }
+    size_t len;
+    const uint8_t *copy = fake_fs_get(f, copies.paths[0], &len);
+    assert_int_equal(copies.count, 1);
+    assert_int_equal(len, TXNLOG_HEADER_BYTES + end - start);
+    assert_memory_equal(copy + TXNLOG_HEADER_BYTES, s->bytes + start, end - start);
+    assert_has(got->warnings, "truncating the log there");
+    assert_has(got->warnings, copies.paths[0]);
+    return true;
+}
+
+static void test_random_damage_is_refused_or_kept(void **state)
+{
+    (void)state;
+    size_t kept = 0;
+    size_t refused = 0;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        void *f;
+        struct prng random;
+        prng_init(&random, seed);
+        assert_int_equal(setup(&f), 0);
+        struct sample s = write_sample(f, &random);
+        bool is_damaged = seed % 4 != 0;
+        if (is_damaged) {
+            damage_sample(&s, &random);
+        }
+        if (!is_damaged || prng_below(&random, 3) == 0) {
+            interrupt_sample(&s, &random);
+        }
+        fake_fs_put(f, s.path, s.bytes, s.len);
+        struct fixture_read readable = fixture_read_log(f, DIR, 0);
+        struct start got = start(f);
+        assert_int_equal(got.rc, readable.rc);
+        assert_true(got.rc == 0 || is_damaged);
+        if (got.rc == 0) {
+            assert_int_equal(got.zxid, readable.last_zxid);
+            fake_fs_crash(f, 0);
+            bool has_copy = check_kept(f, &s, &got);
+            assert_true(is_damaged || !has_copy);
+            assert_string_equal(start(f).warnings, "");
+            kept += has_copy;
+        } else {
+            size_t len;
+            assert_memory_equal(fake_fs_get(f, s.path, &len), s.bytes, s.len);
+            assert_int_equal(len, s.len);
+            refused++;
+        }
+        free(s.bytes);
+        fixture_teardown(&f);
+    }
+    assert_true(kept > SEEDS / 10 && refused > SEEDS / 10);
+}
+
+/* ---- copies ---------------------------------------------------------------------------------- */
+
+/* Writes 40 txns, and zeroes the rest of the sector in which the seventh begins. */
+static void write_log_with_zeros(struct fake_fs *f)
+{
+    fixture_write_log(f, DIR, 1, 40);
+    size_t at = record_at(f, LOG, 6);
+    zero(f, LOG, at, sector_end(at));
+}
+
+static void test_repeated_start_makes_no_second_copy(void **state)
+{
+    for (int round = 0; round < 2; round++) {
+        write_log_with_zeros(*state);
+        assert_has(start(*state).warnings, "after zxid 0x6, and valid txns follow the damage");
+        fake_fs_remove(*state, LOG);
+    }
+    assert_int_equal(find_copies(*state).count, 1);
+}
+
+static void test_power_failure_at_any_step_keeps_the_bytes(void **state)
+{
+    (void)state;
+    bool has_failed = true;
+    for (uint64_t nth = 1; has_failed; nth++) {
+        void *f;
+        assert_int_equal(setup(&f), 0);
+        write_log_with_zeros(f);
+        fake_fs_fail_change_at(f, nth, EIO);
+        start(f);
+        has_failed = fake_fs_has_failed(f);
+        fake_fs_fail_change_at(f, 0, 0);
+        fake_fs_crash(f, nth);
+        assert_int_equal(start(f).zxid, 6);
+        /* A truncation that the power failure has torn leads to a second, shorter copy. */
+        struct copies copies = find_copies(f);
+        bool has_last_txn = false;
+        for (size_t i = 0; i < copies.count; i++) {
+            size_t len;
+            const uint8_t *copy = fake_fs_get(f, copies.paths[i], &len);
+            has_last_txn = has_last_txn || memmem(copy, len, "/n28", 4);
+        }
+        assert_true(has_last_txn);
+        fixture_teardown(&f);
+    }
+}
+
+static int little_space(void *ctx, const char *path, struct fs_space *space)
+{
+    (void)ctx;
+    (void)path;
+    *space = (struct fs_space){ .total_bytes = 1 << 20, .free_bytes = 20000 };
+    return 0;
+}
+
+static void test_copy_takes_at_most_a_tenth_of_the_free_space(void **state)
+{
+    struct fake_fs *f = *state;
+    struct fsops fs = *fake_fs_ops(f);
+    fs.space = little_space;
+    write_log_with_zeros(f);
+    size_t size = fixture_size(f, LOG);
+    assert_has(start_on(&fs).warnings, "No copy was kept: the disk is too full");
+    assert_int_equal(fixture_size(f, LOG), size); /* zeros need not be cut off */
+    zero(f, LOG, SECTOR_BYTES, 2 * (size_t)SECTOR_BYTES);
+    assert_int_equal(start_on(&fs).zxid, 5);
+    assert_int_equal(fixture_size(f, LOG), record_at(f, LOG, 5));
+    assert_int_equal(find_copies(f).count, 0);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_int_equal(start_on(&fs).zxid, 4);
+    assert_int_equal(find_copies(f).count, 1);
+}
+
+/* ---- advice ---------------------------------------------------------------------------------- */
+
+static void assert_advice(struct fake_fs *f, int64_t snapshot_zxid, const char *part)
+{
+    struct fixture_read got = fixture_read_log(f, DIR, snapshot_zxid);
+    assert_int_not_equal(got.rc, 0);
+    assert_has(got.text, part);
+}
+
+static void test_advice_for_a_header(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    fixture_flip(f, LOG, 0);
+    assert_advice(f, 0, "`printf ZKLG | dd of=" LOG " conv=notrunc`");
+    zero(f, LOG, 0, TXNLOG_HEADER_BYTES);
+    assert_advice(f, 0, "`printf ZKLG");
+    fixture_flip(f, LOG, TXNLOG_HEADER_BYTES + IN_ENTRY);
+    assert_advice(f, 0, "move this file and the later log files away");
+    assert_advice(f, 1, "recover --covered=0x1 " LOG "`");
+}
+
+static void test_advice_uses_a_snapshot_only_if_it_has_the_damaged_txn(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 4, "chop -z 0x4 " LOG ", and move the later log files away");
+    assert_advice(f, 5, "recover --covered=0x5 " LOG "`");
+}
+
+static void test_S8_advice_leaves_no_gap_before_an_epoch(void **state)
+{
+    struct fake_fs *f = *state;
+    struct txnlog *log = txnlog_new(fake_fs_ops(f), DIR, &fixture_log_options, 0);
+    const int64_t zxids[] = { 1, 2, 3, epoch_2 + 1, epoch_2 + 2 };
+    for (size_t i = 0; i < sizeof(zxids) / sizeof(zxids[0]); i++) {
+        assert_int_equal(fixture_append(log, zxids[i]), 0);
+    }
+    assert_int_equal(txnlog_roll(log), 0);
+    txnlog_free(log);
+    fixture_flip(f, LOG, record_at(f, LOG, 2) + IN_ENTRY);
+    assert_advice(f, epoch_2 + 1, "chop -z 0x2 ");
+}
+
+static void test_advice_keeps_a_next_file_that_has_the_next_txn(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, 5, 9);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 0, "which loses no write, with `zkserver txnlog chop -z 0x4 " LOG "`");
+}
+
+static void test_advice_for_a_shortened_file_has_no_chop(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, 6, 9);
+    fixture_cut(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 0, "after the damage: move the later log files away");
+}
+
+static void test_advice_finds_missing_txns_after_zeros(void **state)
+{
+    struct fake_fs *f = *state;
+    write_log_with_zeros(f);
+    fixture_write_log(f, DIR, 41, 45);
+    assert_advice(f, 0, "chop -z 0x6 " LOG);
+    assert_advice(f, 20, "recover --covered=0xb " LOG);
+}
+
+/* The txns after the zeros were never acknowledged, and log.7, which replaced them, is missing. */
+static void test_advice_does_not_revive_a_torn_batch(void **state)
+{
+    struct fake_fs *f = *state;
+    write_log_with_zeros(f);
+    fixture_write_log(f, DIR, 30, 45);
+    assert_advice(f, 20, "Put back the missing log files");
+}
+
+/* ---- readers --------------------------------------------------------------------------------- */
+
+static struct txnlog_end find_end(const struct fsops *fs)
+{
+    struct txnlog_end end;
+    assert_int_equal(txnlog_end_find(fs, DIR, FIXTURE_ENTRY_MAX, &end), 0);
+    return end;
+}
+
+static bool hides_txns(struct fake_fs *f, int64_t zxid)
+{
+    const struct fsops *fs = fake_fs_ops(f);
+    return txnlog_end_hides_txns(fs, DIR, FIXTURE_ENTRY_MAX, find_end(fs), zxid);
+}
+
+static void test_end_tells_damage_from_an_unfinished_write(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 40);
+    fixture_cut(f, LOG, record_at(f, LOG, 39) + IN_ENTRY);
+    assert_false(hides_txns(f, 39));
+    zero(f, LOG, SECTOR_BYTES, 2 * (size_t)SECTOR_BYTES);
+    assert_int_equal(find_end(fake_fs_ops(f)).state, TXNLOG_END_CUT);
+    fixture_flip(f, LOG, record_at(f, LOG, 2) + IN_ENTRY);
+    fixture_flip(f, LOG, SECTOR_BYTES);
+    assert_int_equal(find_end(fake_fs_ops(f)).state, TXNLOG_END_REFUSED);
+    assert_false(hides_txns(f, 1));
+    assert_true(hides_txns(f, 2));
+    assert_true(hides_txns(f, 38));
+    assert_false(hides_txns(f, 39));
+}
+
+/* The number of reads that see a byte of the third record before a server has written it. */
+static int early_reads;
+
+static ssize_t read_early(void *ctx, int fd, void *dst, size_t len, int64_t offset)
+{
+    ssize_t got = fake_fs_ops(ctx)->pread(ctx, fd, dst, len, offset);
+    uint8_t *path = got > 0 ? memmem(dst, (size_t)got, "/n3", 3) : NULL;
+    if (path && early_reads > 0) {
+        early_reads--;
+        *path = 0;
+    }
+    return got;
+}
+
+static void test_record_that_is_being_written_is_no_damage(void **state)
+{
+    struct fake_fs *f = *state;
+    struct fsops fs = *fake_fs_ops(f);
+    fs.pread = read_early;
+    fixture_write_log(f, DIR, 1, 5);
+    early_reads = 2; /* a reader looks at the newest file once before it reads the txns */
+    struct txnlog_end end = find_end(&fs);
+    assert_int_equal(end.state, TXNLOG_END_INTACT);
+    assert_int_equal(end.zxid, 5);
+
+    struct txnlog_file file;
+    struct txnlog_record record;
+    struct txnlog_next next;
+    early_reads = 1;
+    assert_int_equal(txnlog_file_open(&fs, LOG, FIXTURE_ENTRY_MAX, &file), 0);
+    int64_t offset = (int64_t)record_at(f, LOG, 2);
+    assert_int_equal(txnlog_file_survey(&file, offset, 2, &record, &next), 0);
+    assert_int_equal(early_reads, 0);
+    assert_int_equal(record.state, RECORD_OK);
+    assert_int_equal(next.offset, 0);
+    txnlog_file_close(&file);
+}
+
+static void print_nothing(void (*print)(void *arg), void *arg)
+{
+    (void)print;
+    (void)arg;
+}
+
+int main(void)
+{
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_random_damage_is_refused_or_kept),
+        T(test_repeated_start_makes_no_second_copy),
+        cmocka_unit_test(test_power_failure_at_any_step_keeps_the_bytes),
+        T(test_copy_takes_at_most_a_tenth_of_the_free_space),
+        T(test_advice_for_a_header),
+        T(test_advice_uses_a_snapshot_only_if_it_has_the_damaged_txn),
+        T(test_S8_advice_leaves_no_gap_before_an_epoch),
+        T(test_advice_keeps_a_next_file_that_has_the_next_txn),
+        T(test_advice_for_a_shortened_file_has_no_chop),
+        T(test_advice_finds_missing_txns_after_zeros),
+        T(test_advice_does_not_revive_a_torn_batch),
+        T(test_end_tells_damage_from_an_unfinished_write),
+        T(test_record_that_is_being_written_is_no_damage),
+    };
+    log_set_relay(print_nothing); /* the random test alone causes thousands of warnings */
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
