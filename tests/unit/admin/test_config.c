@@ -53,6 +53,16 @@ static void expect_warning(const char *text, const char *expected)
     config_report_fini(&report);
 }
 
+static void test_session_timeout_in_ticks_or_seconds_gets_a_warning(void **state)
+{
+    (void)state;
+    expect_warning(MINIMAL "minSessionTimeout=2\nmaxSessionTimeout=20\n",
+                   "zoo.cfg:4: maxSessionTimeout=20 is in milliseconds, not in ticks or seconds, "
+                   "so sessions expire almost at once; for 20 seconds, write 20000");
+    config_free(parse_ok(MINIMAL "tickTime=10\nmaxSessionTimeout=200\n"));
+    config_free(parse_ok(MINIMAL "minSessionTimeout=100\nmaxSessionTimeout=500\n"));
+}
+
 static void test_defaults(void **state)
 {
     (void)state;
@@ -717,6 +727,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults),
+        cmocka_unit_test(test_session_timeout_in_ticks_or_seconds_gets_a_warning),
         cmocka_unit_test(test_prefix_is_optional),
         cmocka_unit_test(test_session_timeouts_follow_the_tick),
         cmocka_unit_test(test_none_may_be_negative),
