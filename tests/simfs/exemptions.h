@@ -32,8 +32,6 @@ enum exemption {
     /* Although it has just taken a mkdir lock, a program sees an old size */
     EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that reaches no server */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */
-    /* docs/dev/metadata.md, "Limits": the kernel can check an open against an old mode just after a takeover. */
-    EXEMPT_MODE_IN_TAKEOVER,
     /* docs/dev/testing.md, "Mounts": a read that times out after it was sent leaves its watch. */
     EXEMPT_ABANDONED_WATCH,
     EXEMPTION_COUNT

@@ -40,7 +40,6 @@ struct machine {
     bool is_vacant;      /* there is no daemon */
     int64_t points_left; /* until the daemon is killed, see takeovers.h; 0: it is not */
     int takeovers;
-    int64_t serves_since_us; /* when the latest daemon began to serve */
     uint64_t next_checked_step; /* of its daemon, see takeover_state.h */
     bool is_over; /* the daemon is to end */
     struct waiters end;

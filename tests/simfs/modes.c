@@ -18,9 +18,6 @@
 
 /* A value is its kind and a serial number. All have one length, so that a cached size cannot cut one short. */
 enum { VALUE_BYTES = 16, KIND_BYTES = 7, PUBLIC_MODE = 0644, SECRET_MODE = 0600 };
-/* A new daemon invalidates every file after a takeover. The checker accepts an old mode for an open
- * that begins before that daemon has served for this long. */
-enum { INVALIDATIONS_US = 5000 };
 
 static const char dir_path[] = "/m";
 static const char link_path[] = "/m/link";     /* every machine renames links over it */
@@ -251,24 +248,17 @@ static int read_file(const char *path)
     int *shown = &shown_edits[machine_index()];
     int shown_before = *shown;
     char value[2 * VALUE_BYTES] = "";
-    const struct machine *machine = process_current()->machine;
-    int64_t begin_us = timeline_now_us();
     int fd = call_open(path, O_RDONLY);
     if (fd < 0) {
         return fd;
     }
-    bool may_use_old_mode = path == shared_path && machine->takeovers > 0 &&
-                            begin_us < machine->serves_since_us + INVALIDATIONS_US;
     /* Some keep the descriptor while the file changes. */
     for (int passes = chance_one_in(4) ? 3 : 1; passes > 0; passes--) {
         bool is_whole = call_read(fd, value, sizeof(value) - 1) == VALUE_BYTES;
         int serial = is_whole ? atoi(value + KIND_BYTES) : 0;
         bool is_root = process_current()->uid == 0;
         bool is_early = path == edited_path && serial > shown_before;
-        bool is_exposed = is_secret(value) && !is_root && !is_early;
-        if (is_exposed && may_use_old_mode) {
-            exemption_use(EXEMPT_MODE_IN_TAKEOVER);
-        } else if (is_exposed) {
+        if (is_secret(value) && !is_root && !is_early) {
             timeline_fail("another user on machine %d reads \"%s\" in %s", machine_index(), value,
                           path);
         }

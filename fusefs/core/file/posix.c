@@ -127,6 +127,28 @@ static bool surely_allows(const struct request *r, const struct inode *inode, in
     return r->uid == 0 || posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
+static void note_mode_current(struct inode *inode)
+{
+    inode->metadata.kernel = KERNEL_MODE_CURRENT;
+    dirty_note(&inode->dirty);
+}
+
+/* A refused open may be repeated across the takeover, and would fail if the next daemon refused it
+ * again. That is acceptable only if no supplementary group can grant the caller access. */
+bool posix_passes_doubt_on(const struct inode *inode)
+{
+    const struct metadata *m = &inode->metadata.stored;
+    if (inode_is_mode_being_renewed(inode)) {
+        return m->state != METADATA_NONE && (m->mode >> 3 & S_IRWXO) == (m->mode & S_IRWXO);
+    }
+    return inode->metadata.kernel != KERNEL_MODE_CURRENT;
+}
+
+bool posix_inherits_retry(const struct request *r, const struct inode *inode, int flags)
+{
+    return inode->metadata.kernel == KERNEL_MODE_INHERITED && !surely_allows(r, inode, flags);
+}
+
 /* The kernel discards the attributes in a reply if the request overlaps an invalidation. It then
  * keeps checking permissions against the old mode. The mode in the kernel therefore counts as
  * current only if the mount has sent attributes since it failed the open with ESTALE, and no
@@ -136,16 +158,17 @@ bool posix_must_retry_open(const struct request *r, struct inode *inode, int fla
     struct inode_metadata *m = &inode->metadata;
     bool is_invalidated_again = (int)(count - m->invalidated_at) > 0;
     if (m->kernel == KERNEL_MODE_SENT && !is_invalidated_again) {
-        m->kernel = KERNEL_MODE_CURRENT;
+        note_mode_current(inode);
     }
     if (m->kernel == KERNEL_MODE_CURRENT || surely_allows(r, inode, flags)) {
         return false;
     }
-    if (m->kernel == KERNEL_MODE_STALE || m->kernel == KERNEL_MODE_SET || is_invalidated_again) {
+    if (!inode_is_mode_being_renewed(inode) || is_invalidated_again) {
         /* Each invalidation adds 2 to the count, which is odd while an invalidation is in
          * progress. */
         m->invalidated_at = count + count % 2 + 2;
         m->kernel = KERNEL_MODE_INVALIDATED;
+        dirty_note(&inode->dirty);
         action_inval_attr(r->core, inode->ino);
     }
     return true;
@@ -160,7 +183,8 @@ void posix_note_attributes_sent(struct inode *inode)
 
 void posix_note_attributes_set(struct inode *inode)
 {
-    if (inode->metadata.kernel == KERNEL_MODE_STALE) {
+    enum kernel_mode mode = inode->metadata.kernel;
+    if (mode == KERNEL_MODE_STALE || mode == KERNEL_MODE_INHERITED) {
         inode->metadata.kernel = KERNEL_MODE_SET;
     }
 }
@@ -171,7 +195,7 @@ void posix_note_attributes_set(struct inode *inode)
 void posix_note_rename(struct inode *source)
 {
     if (source && source->metadata.kernel == KERNEL_MODE_SET) {
-        source->metadata.kernel = KERNEL_MODE_CURRENT;
+        note_mode_current(source);
     }
 }
 

@@ -47,6 +47,13 @@ bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wante
  * open must then fail with ESTALE, which makes the kernel repeat it. `count` is the result of
  * notify_count for the inode. */
 bool posix_must_retry_open(const struct request *r, struct inode *inode, int flags, unsigned count);
+/* Returns true if a daemon that takes over must assume that the kernel has an outdated mode of the
+ * file. It then starts with KERNEL_MODE_INHERITED. */
+bool posix_passes_doubt_on(const struct inode *inode);
+/* Returns true if this open will have to be repeated because the previous daemon doubted the
+ * kernel's mode. The invalidations that follow a takeover should be sent before that, since the
+ * repeated open would fail too if it overlapped one of them. */
+bool posix_inherits_retry(const struct request *r, const struct inode *inode, int flags);
 /* Records that a reply to the kernel contains the inode's attributes. */
 void posix_note_attributes_sent(struct inode *inode);
 /* Records that the reply to a SETATTR request contains the inode's attributes. */

@@ -161,8 +161,11 @@ void background_scan_one(struct core *core, struct inode *inode)
     if (inode->kind == INODE_FILE && cache_is_watched(inode)) {
         /* The file has already been reread in this session. Invalidate its attributes anyway,
          * because the previous daemon's invalidation may have been lost when this daemon took over
-         * the mount. */
-        core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+         * the mount. A refused open has already done so, and a second invalidation would make the
+         * repeated open fail too. */
+        if (!inode_is_mode_being_renewed(inode)) {
+            core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+        }
     } else if (inode_is_needed(inode)) {
         bool is_urgent = background_is_urgent(inode);
         struct due_read *due = defer(core, inode, is_urgent ? BACKGROUND_URGENT : BACKGROUND_STALE);

@@ -9,6 +9,7 @@
 #include "fusefs/core/control/control_update.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/poll.h"
@@ -275,6 +276,9 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     int64_t emptied_mzxid = record_number(r, inode_local(inode)->emptied_mzxid);
     if (emptied_mzxid != 0 && !r->log) {
         inode_need_local(inode)->emptied_mzxid = emptied_mzxid;
+    }
+    if (record_number(r, posix_passes_doubt_on(inode)) && !r->log) {
+        inode->metadata.kernel = KERNEL_MODE_INHERITED;
     }
 }
 
