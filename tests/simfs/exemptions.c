@@ -24,6 +24,7 @@ static const char *const names[EXEMPTION_COUNT] = {
     [EXEMPT_PADDED_AFTER_REFUSAL] = "padded-after-refusal",
     [EXEMPT_SIZE_WHILE_OFFLINE] = "size-while-offline",
     [EXEMPT_SIZE_BEFORE_SCAN] = "size-before-scan",
+    [EXEMPT_UNHEARD_DELETION] = "unheard-deletion",
     [EXEMPT_ABANDONED_WATCH] = "abandoned-watch",
 };
 

@@ -32,6 +32,9 @@ enum exemption {
     /* Although it has just taken a mkdir lock, a program sees an old size */
     EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that reaches no server */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */
+    /* The same section: that holder can write to a file that was recreated while its mount received
+     * no events. */
+    EXEMPT_UNHEARD_DELETION,
     /* docs/dev/testing.md, "Mounts": a read that times out after it was sent leaves its watch. */
     EXEMPT_ABANDONED_WATCH,
     EXEMPTION_COUNT

@@ -11,6 +11,7 @@
 enum mount_mutant {
     MUTANT_NONE,
     MUTANT_ATTR,    /* the kernel caches attributes forever, even without a watch */
+    MUTANT_BARRIER, /* after a mkdir, a call acts on a znode whose delete event has arrived */
     MUTANT_BORN,    /* close of a new file returns before its znode exists */
     MUTANT_CHILD,   /* a close by a child process stores the file */
     MUTANT_CLAIM,   /* a mkdir returns while the kernel still has the sizes of older versions */
