@@ -43,7 +43,7 @@ def test_the_passwords_change_under_writes(deployed):
     deployed.check_rollout("before")
     old = {login: (deployed.secrets / f"{login}.password").read_text().strip() for login in LOGINS}
     before = deployed.start_times()
-    script = read_block("mv secrets/follower.password").replace(" &&\n", "\n").splitlines()
+    script = read_block("mv -n secrets/follower.password").replace(" &&\n", "\n").splitlines()
     deployed.sh("\n".join(script[0].replace("follower", login) for login in LOGINS))
     deployed.refuses("A change of a password needs all hosts", "--limit", "web1")
     with deployed.under_writes():
@@ -88,7 +88,7 @@ def test_expired_certificates_are_replaced_without_a_quorum(deployed):
 
 
 def test_the_ca_changes_under_writes(deployed):
-    script = read_block("mv secrets/ca.pem").replace(" &&\n", "\n").splitlines()
+    script = read_block("mv -n secrets/ca.pem").replace(" &&\n", "\n").splitlines()
     old = read_served_certificate(deployed, "zk1")
     with deployed.under_writes():
         assert "Run the playbook again" in deployed.sh("\n".join(script[:2]))

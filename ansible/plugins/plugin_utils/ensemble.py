@@ -106,7 +106,7 @@ def check_ids(servers: list[Server], active: dict[str, str]) -> None:
 
 def check_majority(holders: list[Server], active: dict[str, str], wanted: dict[str, str]) -> None:
     known = f"The servers that are known to have the data ({join([server.name for server in holders]) or 'none'})"
-    second = "" if holders else "If this is a second environment, give it secrets of its own with zkfs_secrets. "
+    second = "" if holders else "If this is a second environment, give it secrets of its own with zkfs_secrets, and copy none. "
     require(
         2 * len(holders) > len(active),
         f"{known} are no majority of the members {join(list(active.values()))}. {second}Check the inventory, and that the hosts are up "

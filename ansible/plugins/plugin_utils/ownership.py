@@ -50,8 +50,8 @@ def claim(record: list[Deployment], own: Deployment, evidence: Evidence, path: s
     require(
         earlier or is_unclaimed or evidence.is_mounted or (namesakes and evidence.has_servers),
         f"These secrets belong to another deployment ({owners}), whose files their logins can change. Give each environment its own "
-        "servers, and its own secrets: put its inventory into a separate directory, or set zkfs_secrets. Only if this is the same "
-        f'deployment, and you have changed its subtree or all its servers, make "{own}" the only line of {path}.',
+        "servers, and its own secrets: set zkfs_secrets to a new directory, or delete these secrets if they are only a copy. Only if "
+        f'this is the same deployment, and you have changed its subtree or all its servers, make "{own}" the only line of {path}.',
     )
     return sorted([own, *(each for each in record if each not in earlier)], key=str)
 

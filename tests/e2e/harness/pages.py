@@ -56,7 +56,7 @@ ELSEWHERE = {
         ("tests/e2e/docs/test_deploy.py", 'read_blocks("README.md")'),
     ),
     **dict.fromkeys(
-        ["sudo apt install ansible", "ansible-galaxy ", "ansible-playbook ", "ssh ci sudo zk", "mv secrets/", "rm secrets/"],
+        ["sudo apt install ansible", "ansible-galaxy ", "ansible-playbook ", "ssh ci sudo zk", "mv -n secrets/", "rm secrets/"],
         ("tests/ansible/deployment.py", '"docs/ansible.md"'),
     ),
     "export PATH=": ("tests/e2e/harness/machines.py", '"PATH": '),
