@@ -9,6 +9,7 @@
 
 #include "common/hosts.h"
 #include "common/invisible.h"
+#include "common/redact.h"
 #include "common/xalloc.h"
 #include "cli/advice.h"
 #include "cli/command_table.h"
@@ -312,7 +313,9 @@ enum cli_status cli_run_words(struct cli *cli, char *const *word, size_t count)
 {
     const struct command *command = command_find(word[0]);
     if (!command) {
-        fprintf(stderr, "Command not found: %s (help lists them)\n", word[0]);
+        char *shown = redact_value(word[0]); /* The input may be an auth file. */
+        fprintf(stderr, "Command not found: %s (help lists them)\n", shown);
+        free(shown);
         return CLI_MISUSED;
     }
     struct command_args args;
