@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Files that the previous holder of a mkdir lock has deleted, in the situations that test_claim_matrix.py does not cover."""
+import os
+
+import pytest
+
+from harness.latency import Relay
+from harness.mounts import Mount
+from harness.stops import CREATES, Call, Stop, stop_at, take_lock_after
+from harness.waiting import TIMEOUT, wait_for
+
+pytestmark = pytest.mark.old_kernel
+with_zkserver = pytest.mark.parametrize("server_kind", ["zkserver"])
+
+# Each script is given the shared directory and the number of lines. The consumer prints the lines that it takes.
+LOCKED = 'locked() { until mkdir "$dir/lock" 2>/dev/null; do :; done; "$@"; rmdir "$dir/lock" || exit; }; dir=$1 count=$2'
+PRODUCER = f"""{LOCKED}
+add() {{ echo $n >>"$dir/jobs" || exit; }}
+for n in $(seq $count); do locked add; done
+"""
+CONSUMER = f"""{LOCKED}
+take() {{ if [ -e "$dir/jobs" ]; then taken=$(cat "$dir/jobs") && rm "$dir/jobs" && echo "$taken" || exit; fi; }}
+until [ "${{taken##*[!0-9]}}" = $count ]; do locked take; done
+"""
+
+
+def pass_lines(bench, new_mount, ports, round_trip, count):
+    """Runs the producer and the consumer on a mount each, and returns the numbers that the consumer has taken."""
+    with Relay(ports[0], round_trip) as first, Relay(ports[1], round_trip) as second:
+        mounts = [new_mount("producer", first.hosts), new_mount("consumer", second.hosts)]
+        limit = TIMEOUT + count * round_trip * 100
+        runs = [
+            Call(lambda script, mount: bench.run(["dash", "-c", script, "-", mount.path, str(count)], timeout=limit), *pair)
+            for pair in zip([PRODUCER, CONSUMER], mounts)
+        ]
+        for run in runs:
+            run.join()
+        for mount in mounts:
+            mount.close()
+    return [int(line) for line in runs[1].result().stdout.split()]
+
+
+@pytest.mark.thorough
+def test_no_line_is_lost_between_a_producer_and_a_consumer(bench, new_ensemble):
+    ensemble = new_ensemble().start()
+    ports = [server.port for server in ensemble.followers()]
+    taken = pass_lines(bench, lambda name, hosts: Mount(bench, hosts, name, ["no_follow_members"]).start(), ports, 0.001, 200)
+    assert taken == list(range(1, 201))
+
+
+def look_twice(mount, look):
+    """The first look sets the watches, and the kernel keeps the replies to the second."""
+    for _ in range(2):
+        look()
+        mount.sync()
+
+
+def append(path):
+    with open(os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "wb", buffering=0) as file:
+        file.write(b"mine\n")
+
+
+@with_zkserver
+@pytest.mark.settings()
+def test_append_that_begins_in_an_outage_reaches_a_new_file(tap, new_mount, zk):
+    zk.create("/d/jobs", b"old\n", makepath=True)
+    mount = new_mount(hosts=tap.hosts)
+    look_twice(mount, lambda: (os.listdir(mount / "d"), mount.read("d/jobs")))
+    create, reread = Stop("/d/lock", *CREATES), Stop()
+    stop_at(tap, create, reread)
+    taking = Call(os.mkdir, mount / "d/lock")
+    create.wait()
+    zk.delete("/d/jobs")
+    create.release()
+    taking.result()
+    tap.cut()
+    reread.release()
+    wait_for("the mount has lost its connection", lambda: mount.session()["state"] != "connected")
+    appending = Call(append, mount / "d/jobs")
+    assert appending.waits()
+    tap.mend()
+    appending.result()
+    assert zk.get("/d/jobs")[0] == b"mine\n"
+
+
+@with_zkserver
+def test_deleted_files_stay_usable_through_descriptors_and_bind_mounts(bench, tap, new_mount, zk):
+    mount = new_mount(hosts=tap.hosts, options=["posix"])
+    other = new_mount("other", options=["posix"])
+    (other / "d").mkdir()
+    (other / "d/link").symlink_to("target")
+    for name in "bound", "open":
+        other.write(f"d/{name}", b"old")
+    look_twice(mount, lambda: [path.is_file() and path.read_bytes() for path in (mount / "d").iterdir()])
+    bound = bench.path("bound")
+    bound.touch()
+    bench.run(["mount", "--bind", mount / "d/bound", bound])
+    flags = {"open": os.O_RDONLY, "link": os.O_PATH | os.O_NOFOLLOW}
+    held = {name: os.open(mount / "d" / name, flags[name]) for name in flags}
+    try:
+        take_lock_after(tap, mount, os.mkdir, lambda: [zk.delete(f"/d/{name}") for name in ("bound", *held)], [])
+        mount.sync()
+        for _ in range(2):
+            assert os.access(bound, os.R_OK)
+            assert bound.read_bytes() == os.pread(held["open"], 9, 0) == b"old"
+            assert os.readlink("", dir_fd=held["link"]) == "target"
+    finally:
+        for fd in held.values():
+            os.close(fd)
+        bench.run(["umount", "-c", bound])
+
+
+@with_zkserver
+def test_removed_directory_can_be_entered_through_a_descriptor(tap, new_mount, zk, monkeypatch):
+    """find and rm restore their working directory in this way, and the kernel does not repeat an fchdir after ESTALE."""
+    zk.create("/d/folder", None, makepath=True)
+    mount = new_mount(hosts=tap.hosts)
+    look_twice(mount, lambda: os.listdir(mount / "d/folder"))
+    held = os.open(mount / "d/folder", os.O_PATH)
+    try:
+        take_lock_after(tap, mount, os.mkdir, lambda: zk.delete("/d/folder"), [])
+        mount.sync()
+        with monkeypatch.context() as patch:
+            patch.chdir("/")
+            os.fchdir(held)
+            assert os.readlink("/proc/self/cwd").startswith(str(mount / "d/folder"))
+    finally:
+        os.close(held)
