@@ -5,12 +5,15 @@
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "common/clock.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
 #include "ctl/base/signals.h"
+
+enum { LOOK_MS = 1000 }; /* how often a blocked write checks the reader's progress */
 
 static _Atomic pid_t limited_thread;
 static int64_t wait_ms = CTL_NEVER;
@@ -22,14 +25,27 @@ void error_stream_limit_waits(int64_t duration_ms)
     wait_ms = duration_ms;
 }
 
-/* Writes at most PIPE_BUF bytes, and returns false if the reader has not taken them in time. A
- * timer interrupts the write, because O_NONBLOCK would also affect the other processes that share
- * standard error. */
+/* Returns the number of bytes that wait in a pipe. It shows the progress of a reader that has not
+ * yet freed a whole page, which a write needs. */
+static int count_unread(void)
+{
+    int count = 0;
+    return ioctl(STDERR_FILENO, FIONREAD, &count) == 0 ? count : 0;
+}
+
+/* Writes at most PIPE_BUF bytes, and returns false if it gives up on the reader. A timer interrupts
+ * the write, because O_NONBLOCK would also affect the other processes that share standard error. */
 static bool write_in_time(const char *bytes, size_t len)
 {
-    int64_t deadline_ms = signals_after(wait_ms);
-    signals_limit_calls(deadline_ms);
+    if (wait_ms == CTL_NEVER) {
+        return files_write(STDERR_FILENO, bytes, len) != -EINTR;
+    }
+    int earlier_stop = signals_stop();
+    int64_t patience_ms = wait_ms;
+    int64_t progress_ms = clock_boot_ms();
     do {
+        int unread = count_unread();
+        signals_limit_calls(signals_earlier(progress_ms + patience_ms, signals_after(LOOK_MS)));
         ssize_t count = write(STDERR_FILENO, bytes, len);
         if (count >= 0) {
             bytes += count;
@@ -37,7 +53,13 @@ static bool write_in_time(const char *bytes, size_t len)
         } else if (errno != EINTR) {
             len = 0; /* waiting would not help */
         }
-    } while (len > 0 && clock_boot_ms() < deadline_ms);
+        if (count > 0 || count_unread() != unread) {
+            progress_ms = clock_boot_ms();
+        }
+        if (signals_stop() != earlier_stop) {
+            patience_ms = signals_earlier(patience_ms, LOOK_MS);
+        }
+    } while (len > 0 && clock_boot_ms() < progress_ms + patience_ms);
     signals_limit_calls(CTL_NEVER);
     return len == 0;
 }
@@ -48,7 +70,8 @@ bool error_stream_announce_loss(void)
     static const char notice[] =
         "\nzkfsctl: some output is missing, because standard error was not read for too long\n";
     struct pollfd room = { .fd = STDERR_FILENO, .events = POLLOUT };
-    if (has_dropped && (wait_ms == CTL_NEVER || poll(&room, 1, 0) > 0)) {
+    bool may_wait = wait_ms == CTL_NEVER && !signals_stop();
+    if (has_dropped && (may_wait || poll(&room, 1, 0) > 0)) {
         has_dropped = !write_in_time(notice, strlen(notice));
     }
     return !has_dropped;

@@ -6,9 +6,9 @@
  * Writes to standard error, and can limit the wait for its reader. A follower that waited without
  * a limit would keep its turn, and so stop its whole group.
  *
- * Under a limit, the reader counts as stalled if it does not make room for PIPE_BUF bytes within
- * that time. Output is then dropped until there is room again, and a notice marks the gap. A reader
- * that is merely slow loses nothing.
+ * Under a limit, the reader counts as stalled if it takes nothing for that long, so a reader that
+ * is merely slow loses nothing. Output is then dropped until there is room again, and a notice
+ * marks the gap. A request to exit also ends the wait for a stalled reader.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,7 +21,8 @@ void error_stream_limit_waits(int64_t duration_ms);
 void error_stream_write(const void *bytes, size_t len);
 
 /* Prints the notice if output has been dropped. Returns false if the reader is still stalled, so
- * that the notice remains due. Without a limit, the function waits for the reader. */
+ * that the notice remains due. Without a limit, the function waits for the reader, unless a signal
+ * has requested an exit. */
 bool error_stream_announce_loss(void);
 
 #endif

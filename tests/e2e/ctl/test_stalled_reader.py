@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+from pathlib import Path
 
 import pytest
 
@@ -27,19 +28,28 @@ class Log:
         self.reader = os.open(self.path, os.O_RDONLY | os.O_NONBLOCK)
         fcntl.fcntl(self.reader, fcntl.F_SETPIPE_SZ, PAGE)
         mount.write("conf", b"v1\n")
+        (mount / "rollout/hosts").mkdir(parents=True)  # so that the reload prints first, and fills the pipe
 
-    def follow(self, *options):
+    def follow(self, *options, timeout=3):
         reload = f"touch began; seq {LINES} >numbers; dd if=numbers bs=1M status=none >&2"
-        return self.ctl.start("follow", self.mount / "conf", "--timeout", 3, *options, "--", "sh", "-c", reload,
+        return self.ctl.start("follow", self.mount / "conf", "--timeout", timeout, *options, "--", "sh", "-c", reload,
                               prefix=["sh", "-c", 'exec "$@" 2>log', "sh"])
 
-    def read(self):
+    def read(self, size=PAGE):
         with contextlib.suppress(BlockingIOError):
-            self.seen += os.read(self.reader, PAGE)
+            self.seen += os.read(self.reader, size)
         return self.seen
 
     def await_text(self, text):
         wait_for(lambda: f"{text} after {self.seen[-200:]}", lambda: text in self.read())
+
+
+def await_blocked(follower):
+    wait_for("the follower waits for its reader", lambda: "pipe_w" in Path(f"/proc/{follower.pid}/wchan").read_text())
+
+
+def await_applied_turn(zk):
+    wait_for("a follower has finished its turn", lambda: zk.exists("/rollout/turns/1") and b"applied" in zk.get("/rollout/turns/1")[0])
 
 
 @pytest.fixture
@@ -61,14 +71,37 @@ def test_stalled_reader_does_not_stop_the_group_and_learns_of_the_gap(ctl, mount
 
 
 @pytest.mark.thorough
-def test_once_leaves_the_group_before_it_waits_to_announce_the_gap(bench, mount, zk, log):
-    log.path.write_bytes(b"." * PAGE)
+def test_once_drops_output_only_in_its_turn(mount, zk, log):
     follower = log.follow("--group", mount / "rollout", "--once")
-    wait_for("the reload has begun", bench.path("began").exists)
-    wait_for("the follower has left", lambda: not zk.get_children("/rollout/hosts"))
-    assert b"state applied" in zk.get("/rollout/turns/1")[0] and follower.popen.poll() is None
+    await_applied_turn(zk)
+    await_blocked(follower)
     log.await_text(NOTICE)
+    log.await_text(b"conf: applied\n")
     assert follower.wait() == 0
+
+
+@pytest.mark.thorough
+def test_sigterm_ends_the_wait_for_a_stalled_reader(mount, log):
+    follower = log.follow("--group", mount / "rollout", timeout="1h")
+    await_blocked(follower)
+    assert follower.terminate() == 0
+
+
+@pytest.mark.thorough
+def test_sigterm_ends_the_wait_of_once_after_its_turn(mount, zk, log):
+    follower = log.follow("--group", mount / "rollout", "--once")
+    await_applied_turn(zk)
+    await_blocked(follower)
+    assert follower.terminate() == 0
+
+
+@pytest.mark.thorough
+def test_reader_that_needs_longer_than_the_timeout_for_one_page_loses_nothing(mount, log):
+    log.path.write_bytes(b"." * PAGE)
+    log.follow("--group", mount / "rollout")
+    wait_for("the reader has taken a page", lambda: len(log.read(PAGE // 32)) >= PAGE, pause=0.2)
+    log.await_text(b"conf: applied\n")
+    assert EXPECTED in log.seen and NOTICE not in log.seen
 
 
 @pytest.mark.thorough
@@ -83,7 +116,7 @@ def test_follower_without_a_group_waits_for_its_reader(bench, mount, zk, log):
     """A follower in a group shares the pipe, and gives up on it. That shows that the timeout has passed."""
     lone = log.follow("--once")
     wait_for("the reload has begun", bench.path("began").exists)
-    log.follow("--group", mount / "rollout", "--once")
-    wait_for("the other follower has given up", lambda: zk.exists("/rollout/turns/1") and b"applied" in zk.get("/rollout/turns/1")[0])
+    log.follow("--group", mount / "rollout")
+    await_applied_turn(zk)
     assert lone.popen.poll() is None
     log.await_text(f"\n{LINES}\n".encode())
