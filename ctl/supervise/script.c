@@ -16,7 +16,7 @@
 #include "ctl/base/watchdog.h"
 #include "ctl/core/words.h"
 
-enum { ERROR_TAIL_BYTES = 800 };
+enum { ERROR_TAIL_BYTES = 800, RELOAD_PIPE_BYTES = 128 << 10 };
 
 /* Appends the data that is available in the pipe to `out`, with a single read. Closes the pipe at
  * end of file. */
@@ -92,6 +92,11 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
                                    .timeout_ms = job->timeout_ms };
     int *fds = command.fds;
     int err = fds[0] < 0 ? fds[0] : open_pipe(&pipes[1], &fds[2]);
+    if (!err && job->kind == COMMAND_RELOAD) {
+        /* A socket holds less of error_stream_write's small pieces than of large writes. The larger
+         * pipe makes up for that, so that a slow reader does not make the reload time out. */
+        (void)fcntl(fds[2], F_SETPIPE_SZ, RELOAD_PIPE_BYTES);
+    }
     if (!err && job->output) {
         err = open_pipe(&pipes[0], &fds[1]);
     } else if (!err && job->kind != COMMAND_RELOAD) {

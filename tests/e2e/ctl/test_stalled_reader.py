@@ -30,8 +30,8 @@ class Log:
         mount.write("conf", b"v1\n")
         (mount / "rollout/hosts").mkdir(parents=True)  # so that the reload prints first, and fills the pipe
 
-    def follow(self, *options, timeout=3):
-        reload = f"touch began; seq {LINES} >numbers; dd if=numbers bs=1M status=none >&2"
+    def follow(self, *options, timeout=3, lines=LINES):
+        reload = f"touch began; seq {lines} >numbers; dd if=numbers bs=1M status=none >&2"
         return self.ctl.start("follow", self.mount / "conf", "--timeout", timeout, *options, "--", "sh", "-c", reload,
                               prefix=["sh", "-c", 'exec "$@" 2>log', "sh"])
 
@@ -78,6 +78,13 @@ def test_once_drops_output_only_in_its_turn(mount, zk, log):
     log.await_text(NOTICE)
     log.await_text(b"conf: applied\n")
     assert follower.wait() == 0
+
+
+@pytest.mark.thorough
+def test_reload_can_print_more_than_a_default_pipe_holds_while_the_reader_is_stalled(mount, zk, log):
+    log.path.write_bytes(b"." * PAGE)
+    log.follow("--group", mount / "rollout", lines=40000)
+    await_applied_turn(zk)
 
 
 @pytest.mark.thorough
