@@ -201,6 +201,9 @@ static struct config *load_config(const char *path, bool with_warnings)
     for (size_t i = 0; (with_warnings || !cfg) && i < report.warning_count; i++) {
         log_warn("config", "%s", report.warnings[i]);
     }
+    if ((with_warnings || !cfg) && report.timeout_warning) {
+        log_warn("config", "%s", report.timeout_warning);
+    }
     if (!cfg) {
         for (size_t i = 0; i < report.error_count; i++) {
             log_error("config", "%s", report.errors[i]);

@@ -10,7 +10,8 @@
 enum check_note_kind {
     CHECK_NOTE_ERROR,
     CHECK_NOTE_WARNING,
-    CHECK_NOTE_EXPIRY, /* a warning about the dates of a certificate */
+    CHECK_NOTE_EXPIRY,  /* a warning about the dates of a certificate */
+    CHECK_NOTE_TIMEOUT, /* a warning about the unit of maxSessionTimeout */
 };
 
 struct check_note {

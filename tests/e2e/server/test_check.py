@@ -326,6 +326,13 @@ def test_open_root_until_its_remedy_is_followed(bench, check, findings, new_serv
     assert findings(server.config, *strict) == ["cleartext-login"]
 
 
+def test_a_session_timeout_in_seconds_is_a_warning_but_no_finding(check, findings, config):
+    file = config(SAFE + "minSessionTimeout=2\nmaxSessionTimeout=20\n")
+    (warning,) = json.loads(check(file, "--json").stdout)["warnings"]
+    assert "maxSessionTimeout=20 is in milliseconds" in warning
+    assert findings(file, *STRICT, WITHOUT_TLS) == []
+
+
 def test_warnings_and_causes_are_in_the_json(bench, check, findings, config, disk):
     """The server's own code logs the second warning and the error."""
     file = config(SAFE + "snapCuont=5\npeerType=observer\n")

@@ -30,6 +30,7 @@ static struct config *parse_ok(const char *text)
         print_message("unexpected: %s\n", report.warnings[i]);
     }
     assert_int_equal(report.warning_count, 0);
+    assert_null(report.timeout_warning);
     config_report_fini(&report);
     return cfg;
 }
@@ -56,9 +57,14 @@ static void expect_warning(const char *text, const char *expected)
 static void test_session_timeout_in_ticks_or_seconds_gets_a_warning(void **state)
 {
     (void)state;
-    expect_warning(MINIMAL "minSessionTimeout=2\nmaxSessionTimeout=20\n",
-                   "zoo.cfg:4: maxSessionTimeout=20 is in milliseconds, not in ticks or seconds, "
-                   "so sessions expire almost at once; for 20 seconds, write 20000");
+    struct config_report report = { 0 };
+    static const char text[] = MINIMAL "minSessionTimeout=2\nmaxSessionTimeout=20\n";
+    config_free(config_parse(text, strlen(text), "zoo.cfg", &report));
+    assert_int_equal(report.error_count + report.warning_count, 0);
+    assert_string_equal(report.timeout_warning,
+                        "zoo.cfg:4: maxSessionTimeout=20 is in milliseconds, not in ticks or "
+                        "seconds, so sessions expire almost at once; for 20 seconds, write 20000");
+    config_report_fini(&report);
     config_free(parse_ok(MINIMAL "tickTime=10\nmaxSessionTimeout=200\n"));
     config_free(parse_ok(MINIMAL "minSessionTimeout=100\nmaxSessionTimeout=500\n"));
 }
