@@ -110,14 +110,35 @@ def test_advised_repair_loses_nothing(stopped, kind):
     assert s.served() == ALL
 
 
-def test_wrong_covered_zxid_does_not_let_the_server_start(bench, stopped):
-    s = stopped(5)
+def test_covered_zxid_needs_a_snapshot(bench, stopped):
+    s = stopped(9)
     s.damage("value", 10)
     damaged = s.log.read_bytes()
     assert "no damage can safely be removed" in tool(bench, "txnlog", "recover", "--covered=9", s.log, status=1).stderr
-    tool(bench, "txnlog", "recover", "--covered=10", s.log)
+    assert "no snapshot in its directory" in tool(bench, "txnlog", "recover", "--covered=10", s.log, status=1).stderr
+    assert s.log.read_bytes() == damaged
+
+
+def test_wrong_covered_zxid_does_not_let_the_server_start(bench, stopped):
+    """The command sees no snapshots beside this log, as in a dataLogDir."""
+    s = stopped(5)
+    s.damage("value", 10)
+    damaged = s.log.read_bytes()
+    apart = s.server.data / "apart"
+    apart.mkdir()
+    log = s.log.rename(apart / "log.1")
+    assert "put the damaged file back" in tool(bench, "txnlog", "recover", "--covered=10", log).stderr
+    log.rename(s.log)
     assert "the txns after 0x9 are missing" in s.refusal()
-    assert (s.files / "damaged-until-a.log.1").read_bytes() == damaged
+    assert (apart / "damaged-until-a.log.1").read_bytes() == damaged
+
+
+def test_recovery_makes_no_copy_beyond_the_file_size_limit(bench, stopped):
+    s = stopped()
+    s.damage("sector", 5)
+    s.overwrite(s.offset(5), b"\0\0\0\0\1")  # The damage must not look like padding, which may stay in the log.
+    done = bench.run(["prlimit", "--fsize=2000", ZKSERVER, "snapshot", s.server.config])
+    assert "No copy was kept: File too large" in done.stderr and not list(s.files.glob("damaged*"))
 
 
 @pytest.mark.parametrize("kind", ["head", "length", "sign"])
@@ -129,6 +150,22 @@ def test_chop_works_as_advised_and_gives_up_no_wanted_txn(bench, stopped, kind):
     assert s.log.read_bytes() == damaged
     said = chop_as_advised(s)
     assert numbers_in(s.paste("`(zkserver txnlog dump .*?)`", said).stdout) == ALL - {10}
+    assert s.served() == set(range(2, 10))
+
+
+@pytest.mark.parametrize("kind", ["head", "length", "sign"])
+def test_chop_does_not_give_up_a_wanted_txn_inside_the_damage(bench, stopped, kind):
+    s = stopped()
+    s.damage(kind, 10)
+    damaged = s.log.read_bytes()
+    assert "pass -z 0x9" in tool(bench, "txnlog", "chop", "-z", "10", s.log, status=1).stderr
+    assert s.log.read_bytes() == damaged
+
+
+def test_chop_beyond_the_end_cuts_at_a_bad_checksum(bench, stopped):
+    s = stopped()
+    s.damage("value", 10)
+    assert "the log ends at the damage" in tool(bench, "txnlog", "chop", "-z", "0x7fffffffffffffff", s.log).stderr
     assert s.served() == set(range(2, 10))
 
 
@@ -194,6 +231,18 @@ def test_copies_are_no_more_readable_than_their_log(bench, stopped, restriction)
     s.damage("value", 10)
     tool(bench, "txnlog", "chop", "-z", "9", s.log)
     assert [access(file) for file in (s.log, *s.files.glob("damaged-*"))] == [expected] * 2
+
+
+def test_chop_gives_a_public_log_to_the_owner_of_the_directory(bench, stopped):
+    """The server can read a log that another user has copied into its directory, and must be able to use the result."""
+    privileges.require(privileges.USERS)
+    s = stopped()
+    s.damage("value", 10)
+    shutil.chown(s.files, 1, 1)
+    shutil.chown(s.log, 2, 2)
+    s.log.chmod(0o644)
+    tool(bench, "txnlog", "chop", "-z", "9", s.log)
+    assert access(s.log)[:2] == (1, 1)
 
 
 def test_damaged_epoch_file_is_not_to_be_deleted(bench, new_ensemble):
