@@ -2,6 +2,7 @@
 #include "ctl/base/error_stream.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <string.h>
@@ -42,10 +43,11 @@ static bool write_in_time(const char *bytes, size_t len)
     }
     int earlier_stop = signals_stop();
     int64_t patience_ms = wait_ms;
+    int64_t look_ms = LOOK_MS;
     int64_t progress_ms = clock_boot_ms();
     do {
         int unread = count_unread();
-        signals_limit_calls(signals_earlier(progress_ms + patience_ms, signals_after(LOOK_MS)));
+        signals_limit_calls(signals_earlier(progress_ms + patience_ms, signals_after(look_ms)));
         ssize_t count = write(STDERR_FILENO, bytes, len);
         if (count >= 0) {
             bytes += count;
@@ -53,8 +55,12 @@ static bool write_in_time(const char *bytes, size_t len)
         } else if (errno != EINTR) {
             len = 0; /* waiting would not help */
         }
-        if (count > 0 || count_unread() != unread) {
+        if (count > 0 || count_unread() < unread) {
             progress_ms = clock_boot_ms();
+        } else if (fcntl(STDERR_FILENO, F_GETPIPE_SZ) > 0) {
+            /* Another writer may have taken the room. A pipe serves its writers in order, so each
+             * further look would send this one to the back of the queue. */
+            look_ms = patience_ms;
         }
         if (signals_stop() != earlier_stop) {
             patience_ms = signals_earlier(patience_ms, LOOK_MS);

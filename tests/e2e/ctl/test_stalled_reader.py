@@ -35,6 +35,10 @@ class Log:
         return self.ctl.start("follow", self.mount / "conf", "--timeout", timeout, *options, "--", "sh", "-c", reload,
                               prefix=["sh", "-c", 'exec "$@" 2>log', "sh"])
 
+    def add_writer(self, script):
+        """The script ends with an error when the test closes the pipe."""
+        return self.ctl.bench.spawn(["sh", "-c", f"trap '' PIPE; {script} >log"], "service")
+
     def read(self, size=PAGE):
         with contextlib.suppress(BlockingIOError):
             self.seen += os.read(self.reader, size)
@@ -44,8 +48,8 @@ class Log:
         wait_for(lambda: f"{text} after {self.seen[-200:]}", lambda: text in self.read())
 
 
-def await_blocked(follower):
-    wait_for("the follower waits for its reader", lambda: "pipe_w" in Path(f"/proc/{follower.pid}/wchan").read_text())
+def await_blocked(writer):
+    wait_for("the writer waits for its reader", lambda: "pipe_w" in Path(f"/proc/{writer.pid}/wchan").read_text())
 
 
 def await_applied_turn(zk):
@@ -116,6 +120,22 @@ def test_reader_that_needs_longer_than_the_timeout_for_the_whole_output_loses_no
     follower = log.follow("--group", mount / "rollout", "--once")
     wait_for("the reader has everything", lambda: b": applied" in log.read() or NOTICE in log.seen, pause=0.3)
     assert follower.wait() == 0 and EXPECTED in log.seen
+
+
+@pytest.mark.thorough
+def test_another_writer_does_not_hide_that_the_reader_is_stalled(mount, zk, log):
+    log.path.write_bytes(b".")
+    log.add_writer("while printf .; do sleep 0.3; done")
+    log.follow("--group", mount / "rollout")
+    await_applied_turn(zk)
+
+
+@pytest.mark.thorough
+def test_follower_gets_its_share_of_a_slow_pipe_that_another_writer_keeps_full(mount, log):
+    """The reader's pauses are longer than LOOK_MS of error_stream.c."""
+    await_blocked(log.add_writer("exec yes"))
+    log.follow("--group", mount / "rollout", timeout="1h", lines=0)
+    wait_for("the follower's line has arrived", lambda: b"conf: applied\n" in log.read(), pause=2.5)
 
 
 @pytest.mark.thorough
