@@ -95,7 +95,7 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
     if (!err && job->kind == COMMAND_RELOAD) {
         /* A socket holds less of error_stream_write's small pieces than of large writes. The larger
          * pipe makes up for that, so that a slow reader does not make the reload time out. */
-        (void)fcntl(fds[2], F_SETPIPE_SZ, RELOAD_PIPE_BYTES);
+        files_grow_pipe(fds[2], RELOAD_PIPE_BYTES);
     }
     if (!err && job->output) {
         err = open_pipe(&pipes[0], &fds[1]);
