@@ -12,6 +12,7 @@
 #include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/base/st_ino.h"
+#include "fusefs/core/base/value.h"
 #include "fusefs/core/control/control.h"
 #include "fusefs/core/control/data_file.h"
 #include "fusefs/core/core.h"
@@ -27,6 +28,7 @@
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
+#include "fusefs/core/tree/watch_state.h"
 
 /* The longest time that a path walk is assumed to take between two of its steps. */
 enum { WALK_MS_MAX = 2000 };
@@ -206,9 +208,20 @@ void claim_barrier_note_refused(const struct request *r, const char *name)
     stale_retry_add(r->core, STALE_CAUSE_LINK, walk_subject(r, name), r->thread);
 }
 
+static bool has_equal_successor(const struct core *core, const struct inode *link)
+{
+    const struct inode *next = core_find_path(core, link->path);
+    return next && inode_is_link(next) && watch_has_data(next->watch) && next->value &&
+           link->value && next->value->len == link->value->len &&
+           value_is_prefix(link->value, next->value);
+}
+
+/* A link that has been recreated with the same target is not refused. The kernel repeats a call
+ * only once, and an open may need that repetition to check a new mode. */
 static bool refuses_link(struct request *r, const struct inode *link)
 {
-    if (is_repeated_walk(r, inode_name(link)) || !refuses_once(r, link)) {
+    if (has_equal_successor(r->core, link) || is_repeated_walk(r, inode_name(link)) ||
+        !refuses_once(r, link)) {
         return false;
     }
     claim_barrier_note_refused(r, inode_name(link));

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Files that the previous holder of a mkdir lock has deleted, in the situations that test_claim_matrix.py does not cover."""
+import ctypes
 import os
 
 import pytest
 
+from harness.confine import NOBODY
 from harness.latency import Relay
 from harness.mounts import Mount
 from harness.stops import CREATES, Call, Stop, stop_at, take_lock_after
@@ -11,6 +13,8 @@ from harness.waiting import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.old_kernel
 with_zkserver = pytest.mark.parametrize("server_kind", ["zkserver"])
+LIBC = ctypes.CDLL(None)
+GROUP = 50
 
 # Each script is given the shared directory and the number of lines. The consumer prints the lines that it takes.
 LOCKED = 'locked() { until mkdir "$dir/lock" 2>/dev/null; do :; done; "$@"; rmdir "$dir/lock" || exit; }; dir=$1 count=$2'
@@ -126,3 +130,37 @@ def test_removed_directory_can_be_entered_through_a_descriptor(tap, new_mount, z
             assert os.readlink("/proc/self/cwd").startswith(str(mount / "d/folder"))
     finally:
         os.close(held)
+
+
+@with_zkserver
+def test_group_member_opens_a_file_through_a_link_that_was_recreated_unchanged(tap, new_mount):
+    """The kernel repeats an open only once, and the first open after a change of mode needs that repetition."""
+    mount = new_mount(hosts=tap.hosts, options=["posix", "allow_other"])
+    other = new_mount("other", options=["posix"])
+    (other / "d").mkdir()
+    other.write("d/key", b"secret")
+    (other / "d/link").symlink_to("key")
+    look_twice(mount, lambda: mount.read("d/link"))
+    os.chown(other / "d/key", 0, GROUP)
+    os.chmod(other / "d/key", 0o640)
+    look_twice(mount, lambda: mount.read("d/link"))
+    folder = os.open(mount / "d", os.O_PATH)
+
+    def relink():
+        (other / "d/link").unlink()
+        (other / "d/link").symlink_to("key")
+
+    def read_as_member():
+        """The C library changes the groups of all threads, but the file system ids of this thread only."""
+        LIBC.setfsgid(NOBODY)
+        LIBC.setfsuid(NOBODY)
+        with open(os.open("link", os.O_RDONLY, dir_fd=folder), "rb") as file:
+            return file.read()
+
+    groups = os.getgroups()
+    os.setgroups([GROUP])
+    try:
+        assert take_lock_after(tap, mount, os.mkdir, relink, [read_as_member]) == [b"secret"]
+    finally:
+        os.setgroups(groups)
+        os.close(folder)
