@@ -123,16 +123,32 @@ static bool maps_users_as_we_do(pid_t pid)
     return is_same;
 }
 
-bool process_overrides_permissions(pid_t pid)
+/* Returns the process's effective capabilities, or 0 if they are unknown or do not apply to the
+ * files of all users. */
+static unsigned long long read_capabilities(pid_t pid)
 {
     static const char label[] = "\nCapEff:\t";
-    const unsigned long long needed =
-        1 << CAP_CHOWN | 1 << CAP_DAC_OVERRIDE | 1 << CAP_FOWNER | 1 << CAP_FSETID;
     char status[4096];
     const char *line =
         process_read(pid, "status", status, sizeof(status)) ? strstr(status, label) : NULL;
-    return line && (strtoull(line + strlen(label), NULL, 16) & needed) == needed &&
-           maps_users_as_we_do(pid);
+    unsigned long long effective = line ? strtoull(line + strlen(label), NULL, 16) : 0;
+    return effective && maps_users_as_we_do(pid) ? effective : 0;
+}
+
+bool process_overrides_permissions(pid_t pid)
+{
+    const unsigned long long needed =
+        1 << CAP_CHOWN | 1 << CAP_DAC_OVERRIDE | 1 << CAP_FOWNER | 1 << CAP_FSETID;
+    return (read_capabilities(pid) & needed) == needed;
+}
+
+unsigned process_overridden_bits(pid_t pid)
+{
+    unsigned long long capabilities = read_capabilities(pid);
+    if (capabilities & 1 << CAP_DAC_OVERRIDE) {
+        return S_IROTH | S_IWOTH;
+    }
+    return capabilities & 1 << CAP_DAC_READ_SEARCH ? S_IROTH : 0;
 }
 
 uint64_t process_own_namespace(const char *kind)

@@ -32,6 +32,9 @@ bool process_is_in_group(pid_t pid, gid_t group);
 /* Returns true if /proc shows that the process may ignore and change the modes and owners of files,
  * as root normally may. Capabilities count only if the process maps user ids as we do. */
 bool process_overrides_permissions(pid_t pid);
+/* Returns those of S_IROTH and S_IWOTH that the process's capabilities grant for every file,
+ * whatever its mode. Capabilities count under the same condition as above. */
+unsigned process_overridden_bits(pid_t pid);
 /* Returns the inode number that identifies the caller's namespace of this kind, such as "net", or 0
  * if /proc does not show it. */
 uint64_t process_own_namespace(const char *kind);

@@ -133,6 +133,7 @@ enum proc_query_kind {
     PROC_QUERY_EDITS_IN_PLACE, /* whether the thread's command line has the option -i.tmp */
     PROC_QUERY_IS_IN_GROUP,    /* whether proc_query.group is a supplementary group of the thread */
     PROC_QUERY_IS_PRIVILEGED,  /* whether the thread has root's capabilities over files */
+    PROC_QUERY_OVERRIDES,      /* the result of process_overridden_bits for the thread */
     PROC_QUERY_SUBMOUNTS,      /* the enum submounts value for the directory proc_query.dir */
     PROC_QUERY_COUNT,
 };

@@ -62,6 +62,8 @@ static int64_t find(struct fusefs *fs, struct proc_query *p)
         return process_is_in_group(p->thread, p->group);
     case PROC_QUERY_IS_PRIVILEGED:
         return process_overrides_permissions(p->thread);
+    case PROC_QUERY_OVERRIDES:
+        return process_overridden_bits(p->thread);
     case PROC_QUERY_SUBMOUNTS:
         return find_submounts(fs, p);
     default:

@@ -102,6 +102,13 @@ bool process_overrides_permissions(pid_t pid)
     return find(pid);
 }
 
+/* No simulated user but root has capabilities, and the mount does not ask about root. */
+unsigned process_overridden_bits(pid_t pid)
+{
+    (void)pid;
+    return 0;
+}
+
 /* The simulated processes have nothing mounted inside the tree. */
 enum submounts submounts_look(pid_t thread, dev_t device, const char *dir)
 {

@@ -117,14 +117,15 @@ bool posix_surely_grants(struct metadata m, uid_t uid, gid_t gid, unsigned wante
     return (granted & wanted) == wanted;
 }
 
-/* Returns true if the file's mode lets the caller open the file with these flags, whatever the
- * caller's supplementary groups are. */
+/* Returns true if the caller may open the file with these flags, whatever the caller's
+ * supplementary groups are. */
 static bool surely_allows(const struct request *r, const struct inode *inode, int flags)
 {
     int access = flags & O_ACCMODE;
     bool writes = access != O_RDONLY || (flags & O_TRUNC);
     unsigned wanted = (access != O_WRONLY ? S_IROTH : 0) | (writes ? S_IWOTH : 0);
-    return r->uid == 0 || posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
+    return r->uid == 0 || (r->overridden_bits & wanted) == wanted ||
+           posix_surely_grants(posix_shown(r->core, inode), r->uid, r->gid, wanted);
 }
 
 static void note_mode_current(struct inode *inode)
@@ -134,7 +135,8 @@ static void note_mode_current(struct inode *inode)
 }
 
 /* A refused open may be repeated across the takeover, and would fail if the next daemon refused it
- * again. That is acceptable only if no supplementary group can grant the caller access. */
+ * again. That is acceptable only if no supplementary group can grant the caller access. The next
+ * daemon asks /proc for the caller's capabilities before it refuses. */
 bool posix_passes_doubt_on(const struct inode *inode)
 {
     const struct metadata *m = &inode->metadata.stored;

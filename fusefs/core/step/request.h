@@ -53,6 +53,9 @@ struct request {
     pid_t thread; /* the calling thread, which waits for the reply */
     uid_t uid;    /* the caller's file system user id; gid is its group id */
     gid_t gid;
+    /* Those of S_IROTH and S_IWOTH that the caller is known to have through its capabilities. Only
+     * an open asks /proc for them, and only if posix_inherits_retry is true. */
+    unsigned overridden_bits;
     /* Determines how a signal affects the request. The operation may change the kind while it
      * runs. */
     enum request_kind kind;

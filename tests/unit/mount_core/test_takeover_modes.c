@@ -92,6 +92,18 @@ static void test_a_private_file_stays_in_doubt_after_a_refused_open(void **state
     assert_int_equal(open_as(OTHER), ESTALE);
 }
 
+static void test_a_caller_with_a_capability_is_not_refused_by_both_daemons(void **state)
+{
+    (void)state;
+    change_mode(0600);
+    assert_int_equal(open_as(OTHER), ESTALE);
+    take_over();
+    query_results[PROC_QUERY_OVERRIDES] = S_IROTH | S_IWOTH;
+    assert_int_equal(open_as(OTHER), 0);
+    query_results[PROC_QUERY_OVERRIDES] = S_IROTH; /* which is not enough for an append */
+    assert_int_equal(open_as(OTHER), ESTALE);
+}
+
 static void test_a_group_members_open_is_not_refused_by_both_daemons(void **state)
 {
     (void)state;
@@ -106,7 +118,8 @@ static void test_a_queued_invalidation_is_sent_before_the_refusal(void **state)
     (void)state;
     change_mode(0660);
     take_over();
-    invalidation_add(core, file_inode(), STALE_ATTR);
+    /* An invalidation of the attributes alone would be sent while the open waits for /proc. */
+    invalidation_add(core, file_inode(), STALE_ATTR | STALE_PAGES);
     assert_int_equal(open_as(OTHER), NO_REPLY);
     drain_notifier();
     assert_int_equal(reply, ESTALE);
@@ -130,6 +143,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_the_doubt_outlasts_two_takeovers),
         TEST(test_a_private_file_stays_in_doubt_after_a_refused_open),
+        TEST(test_a_caller_with_a_capability_is_not_refused_by_both_daemons),
         TEST(test_a_group_members_open_is_not_refused_by_both_daemons),
         TEST(test_a_queued_invalidation_is_sent_before_the_refusal),
         TEST(test_the_scan_spares_a_repeated_open),
