@@ -2,7 +2,7 @@
 """Six bare hosts get the deployment of docs/ansible.md. The tests run in order."""
 import re
 
-from deployment import ADMIN, FOLLOWERS, HOSTS, INVENTORY, SERVERS, read_block, with_servers
+from deployment import ADMIN, FOLLOWERS, HOSTS, INVENTORY, SERVERS, read_block, wait_for, with_servers
 
 
 def test_a_first_run_needs_every_server(fleet):
@@ -83,3 +83,7 @@ def test_a_server_and_a_follower_come_back_after_a_power_cut(deployed):
     deployed.await_roles()
     run = deployed.attempt("on", "ci", "zkfsctl wait /mnt/zk/web/nginx.conf --group /mnt/zk/web/rollout --hosts 2 --timeout 1m")
     assert run.status == 0, run
+    # The report may still be that of the lost session.
+    assert deployed.publish_page("after the cut").status == 0
+    wait_for(lambda: deployed.succeeds("web1", "curl -sS http://localhost/ | grep 'after the cut'"))
+    wait_for(lambda: deployed.on("ci", "ls /mnt/zk/web/rollout/hosts").split() == FOLLOWERS)

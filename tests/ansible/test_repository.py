@@ -57,6 +57,11 @@ def test_variables_that_the_plan_would_not_see_are_refused(fleet, programs):
     repository.refuses("zkservers.yml sets zkserver_settings")
     repository.sh("rm -r group_vars")
 
+    # The inventory overrides this default for the only hosts that use it, so the run gets as far as the next check.
+    repository.write("group_vars/all.yml", "zkfs_follow: []")
+    repository.sh("cd inventories/production/group_vars; mv all/main.json zkfs_followers.json")
+    repository.refuses("zkfs_subtree must be like", "-i inventories/production -e zkfs_subtree=app")
+
     repository.write("site.yml", "- import_playbook: zkfs.hosts.deploy\n  vars: {zkserver_settings: {maxClientCnxns: 77}}\n")
     repository.refuses("cannot obey zkserver_settings")
     repository.write("site.yml", f"- import_playbook: zkfs.hosts.deploy\n  vars: {{vault_admin_password: '{PASSPHRASE}'}}\n")

@@ -10,21 +10,22 @@ from ansible.errors import AnsibleError
 
 from ..plugin_utils.controller import ControllerAction, Variables, make_plain
 from ..plugin_utils.errors import Refusal, require
+from ..plugin_utils.settings import is_used
 
 ADVICE = "Set the variable, and any that it uses, in the inventory or in the group_vars beside the inventory."
 
 
 class ActionModule(ControllerAction):
     def compute(self, variables: Variables) -> dict[str, Any]:
-        name = variables["inventory_hostname"]
+        name, groups = variables["inventory_hostname"], make_plain(variables["group_names"])
         given = self.read_given(variables, name)
-        used = {key: given.get(key, option.get("default")) for key, option in self.options.items()}
+        used = {key: given.get(key, option.get("default")) for key, option in self.options.items() if is_used(key, groups)}
         for key in sorted(used.keys() & set(variables)):
             require(self.expand(variables, key) in (None, used[key]), f"The playbook cannot obey {key} from the vars of an import. {ADVICE}")
-        for path in self.list_playbook_files(name, make_plain(variables["group_names"])):
+        for path in self.list_playbook_files(name, groups):
             for key, value in self.load(path).items():
                 require(
-                    key in given or value in (None, used[key]),
+                    key in given or key not in used or value in (None, used[key]),
                     f"{path} sets {key}, but Ansible does not show the files beside your playbook to a playbook from a collection. {ADVICE}",
                 )
         return {}

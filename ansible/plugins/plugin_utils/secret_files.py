@@ -14,7 +14,8 @@ PLAIN_NAME, HIDDEN_NAME = "secrets", ".secrets"
 FORMED = "formed"
 # Ansible does not take a file with this extension for an inventory.
 RECORD = "deployment.txt"
-OWN_NAMES = {FORMED, RECORD, "ca.pem", "ca.key", "old-ca.pem", *(f"{login}.{kind}" for login in LOGINS for kind in ("password", "old-password"))}
+AUTHORITY_NAMES = {"ca.pem", "ca.key", "old-ca.pem"}
+OWN_NAMES = {FORMED, RECORD, *AUTHORITY_NAMES, *(f"{login}.{kind}" for login in LOGINS for kind in ("password", "old-password"))}
 SKIPPED_BY_ANSIBLE = re.compile(r"\..*|(host|group)_vars|vars_plugins")
 
 
@@ -28,6 +29,7 @@ class Directory:
     record: str = ""  # the content of the file RECORD
     inventory: str = ""  # the inventory directory through which Ansible reads the files, if any
     is_in_collection: bool = False
+    hidden_names: list[str] = field(default_factory=list)  # the files of HIDDEN_NAME, if this is PLAIN_NAME beside it
 
 
 def decode(content: bytes) -> str:
@@ -48,9 +50,12 @@ def find_inventory(path: str, inventory_directories: list[str]) -> str:
 
 def choose_name(plain_files: list[str], hidden_files: list[str], is_plain_read: bool) -> str:
     """Returns the default of zkfs_secrets. The lists have the files in the two directories beside the inventory."""
-    if OWN_NAMES & set(plain_files) or any(name.endswith(".pem") for name in plain_files) and not OWN_NAMES & set(hidden_files):
+    plain, hidden = OWN_NAMES & set(plain_files), OWN_NAMES & set(hidden_files)
+    # When git moves the secrets, it leaves behind the records that it does not track.
+    if plain - {FORMED, RECORD} or plain and not hidden - AUTHORITY_NAMES:
         return PLAIN_NAME
-    return HIDDEN_NAME if is_plain_read or OWN_NAMES & set(hidden_files) else PLAIN_NAME
+    has_certificates = any(name.endswith(".pem") for name in plain_files)
+    return HIDDEN_NAME if hidden or is_plain_read and not has_certificates else PLAIN_NAME
 
 
 def list_private(directory: Directory) -> list[str]:
@@ -77,6 +82,8 @@ def check_place(directory: Directory, creates_secrets: bool) -> list[str]:
         remedy = "Move the directory, and give zkfs_secrets a path that is relative to the inventory."
     require(not problem or private or not creates_secrets, f"{problem} Remove the variable zkfs_secrets, or give it another place.")
     warnings = [f"{problem} {remedy}"] if problem and private else []
+    if OWN_NAMES & set(directory.hidden_names):
+        warnings.append(f"The run uses {path}, and ignores the secrets in {HIDDEN_NAME} beside it. Keep only the current directory.")
     if choose_sample(directory) and (clear := [name for name in private if name not in directory.encrypted]):
         warnings.append(f"Other files in {path} are encrypted, but these are not: {join(clear)}. Use ansible-vault encrypt before you commit them.")
     return warnings

@@ -13,6 +13,13 @@ LOGINS = ("admin", "publisher", "follower", "writer")
 # The directory of the subtree that belongs to the writers.
 SHARED = "shared"
 LOGIN_OF_GROUP = {"zkservers": "admin", "zkfs_publishers": "publisher", "zkfs_followers": "follower", "zkfs_writers": "writer"}
+# These variables concern only some of the hosts that mount.
+GROUPS_OF_VARIABLE = {
+    "zkfs_follow": {"zkfs_followers"},
+    "zkfs_mount_point": {"zkfs_publishers", "zkfs_followers"},
+    "zkfs_writer_mount_point": {"zkfs_writers"},
+    **dict.fromkeys(["zkfs_mount_options", "zkfs_ignored_findings"], {"zkfs_publishers", "zkfs_followers", "zkfs_writers"}),
+}
 
 NAME = r"[A-Za-z0-9_][A-Za-z0-9_.-]*"
 PATH = rf"{NAME}(/{NAME})*"
@@ -120,6 +127,12 @@ def make_host(name: str, groups: list[str], directory: str, variables: Mapping[s
     check_mounts(host)
     check_follows(host)
     return host
+
+
+def is_used(variable: str, groups: list[str]) -> bool:
+    """Whether the variable has any effect on a host in these groups."""
+    users = {"zkservers"} if variable.startswith("zkserver_") else GROUPS_OF_VARIABLE.get(variable, set(LOGIN_OF_GROUP))
+    return bool(users & set(groups))
 
 
 def format_value(value: Any) -> str:

@@ -36,11 +36,16 @@ def list_files(directory: str) -> list[str]:
         raise Refusal(f"Cannot read {directory}: {error.strerror}.") from None
 
 
+def list_hidden_files(parent: str) -> list[str]:
+    """A directory of that name may be somebody else's."""
+    hidden = os.path.join(parent, HIDDEN_NAME)
+    return list_files(hidden) if os.access(hidden, os.R_OK) else []
+
+
 def find_default(directory: str, inventory_directories: list[str]) -> str:
     """Returns the default of zkfs_secrets for an inventory that is in this directory."""
-    plain, hidden = os.path.join(directory, PLAIN_NAME), os.path.join(directory, HIDDEN_NAME)
-    hidden_files = list_files(hidden) if os.access(hidden, os.R_OK) else []
-    return choose_name(list_files(plain), hidden_files, bool(find_inventory(plain, inventory_directories)))
+    plain = os.path.join(directory, PLAIN_NAME)
+    return choose_name(list_files(plain), list_hidden_files(directory), bool(find_inventory(plain, inventory_directories)))
 
 
 def is_encrypted(path: Path) -> bool:
@@ -100,6 +105,7 @@ class Store:
             record=self.read(RECORD),
             inventory=find_inventory(path, inventory_directories) or find_inventory(os.path.realpath(path), real_inventories),
             is_in_collection=self.directory.resolve().is_relative_to(COLLECTION.resolve()),
+            hidden_names=list_hidden_files(str(self.directory.parent)) if self.directory.name == PLAIN_NAME else [],
         )
 
     def add_secrets(self, texts: dict[str, str], sample: str) -> None:

@@ -98,6 +98,17 @@ def test_an_unknown_variable_gets_a_warning():
     assert "does not know zkserver_datadir" in settings.warn_of_unknown_variables({"zkserver_datadir"})[0]
 
 
+@pytest.mark.parametrize("variable, users", [
+    ("zkfs_follow", "zkfs_followers"),
+    ("zkserver_settings", "zkservers"),
+    ("zkfs_mount_point", "zkfs_publishers zkfs_followers"),
+    ("zkfs_mount_options", "zkfs_publishers zkfs_followers zkfs_writers"),
+    ("zkfs_subtree", "zkservers zkfs_publishers zkfs_followers zkfs_writers"),
+])
+def test_which_hosts_use_a_variable(variable, users):
+    assert [group for group in settings.LOGIN_OF_GROUP if settings.is_used(variable, [group, "other"])] == users.split()
+
+
 def test_a_followers_file_is_kept_only_before_its_first_start(site):
     made = site.plan()
     site.create_secrets(made)

@@ -66,7 +66,9 @@ def test_openssl_accepts_an_issued_certificate(tmp_path, kind):
     ([], False, "secrets"),
     ([], True, ".secrets"),
     (["secrets/admin.password"], True, "secrets"),
-    (["secrets/formed", ".secrets/admin.password"], True, "secrets"),
+    (["secrets/admin.password", ".secrets/admin.password"], True, "secrets"),
+    (["secrets/formed", ".secrets/ca.pem"], True, "secrets"),
+    (["secrets/deployment.txt", ".secrets/admin.password"], False, ".secrets"),
     (["secrets/web1.pem"], True, "secrets"),
     ([".secrets/admin.password"], False, ".secrets"),
     ([".secrets/admin.password", "secrets/other.pem"], False, ".secrets"),
@@ -77,6 +79,11 @@ def test_the_default_directory(tmp_path, files, is_directory, name):
         (tmp_path / file).parent.mkdir(exist_ok=True)
         (tmp_path / file).touch()
     assert store.find_default(str(tmp_path), [str(tmp_path)] * is_directory) == name
+
+
+def test_a_second_directory_is_not_ignored_silently(deployed):
+    copy_secrets(deployed, ".secrets")
+    assert "ignores the secrets in .secrets" in deployed.plan()["notes"][0]
 
 
 @pytest.mark.parametrize("path, is_read", [
