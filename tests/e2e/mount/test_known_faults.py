@@ -6,7 +6,9 @@ import fcntl
 import os
 import signal
 import stat
+import subprocess
 import sys
+import time
 
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE
@@ -17,6 +19,7 @@ from harness.confine import NOBODY
 from harness.ctl import ZKFSCTL
 from harness.files import fails_with
 from harness.inotify import Inotify
+from harness.latency import Relay
 from harness.mounts import helper_of
 from harness.servers import NEVER_MS
 from harness.stops import take_lock_after
@@ -334,3 +337,41 @@ def test_mount_without_posix_shows_a_private_file_to_every_user(bench, new_mount
     bench.sh("umask 077; printf secret >key", cwd=new_mount("here", options=["posix"]).path)
     there = new_mount("there", options=["allow_other", *options])
     assert bench.run(["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "cat", "key"], cwd=there.path, check=False).stdout == read
+
+
+# Opens the file as nobody, in a new thread for each line of input, and prints what it could read.
+OVERLAPPING_OPENS = f"""
+import contextlib, os, sys, threading
+os.setgroups([]); os.setgid({NOBODY}); os.setuid({NOBODY})
+def read():
+    with contextlib.suppress(OSError):
+        os.write(1, os.read(os.open(sys.argv[1], os.O_RDONLY), 99))
+print(flush=True)
+for _ in sys.stdin:
+    threading.Thread(target=read).start()
+"""
+
+
+def test_one_of_several_overlapping_opens_reads_a_file_that_has_been_made_private(server, new_mount):
+    """The opens are spread over the reader's round trips. Many attempts show the fault, but not all."""
+
+    def leaks(name):
+        near.write(name, b"public")
+        far.sync()
+        assert far.read(name) == b"public"
+        argv = [sys.executable, "-IS", "-c", OVERLAPPING_OPENS, name]
+        with subprocess.Popen(argv, cwd=far.path, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as reader:
+            reader.stdout.readline()
+            (near / name).chmod(0o600)
+            near.write(name, b"secret")
+            for _ in range(8):
+                reader.stdin.write(b"\n")
+                time.sleep(0.025)
+            return b"secret" in reader.communicate()[0]
+
+    with Relay(server.port, 0.08) as relay:
+        near = new_mount("near", options=["posix"])
+        far = new_mount("far", hosts=relay.hosts, options=["posix", "allow_other", "no_follow_members", *PATIENT])
+        has_leaked = any(leaks(str(attempt)) for attempt in range(100))
+        far.close()
+    assert has_leaked
