@@ -10,7 +10,8 @@
 #include "server/store/txnlog.h"
 
 #define PUT_BACK "If you have a complete copy of the file, put it in its place. "
-#define GIVE_UP PUT_BACK "Only if you have none, give up every txn after the damage"
+#define IF_NO_COPY PUT_BACK "Only if you have none, "
+#define GIVE_UP "give up every txn after the damage"
 #define MOVE_FOREIGN "Move the file away only if this server did not write it"
 
 /* What is at the damaged place, and after it. A file that cannot be read leaves all fields 0. */
@@ -18,6 +19,7 @@ struct survey {
     bool is_bad; /* the record is complete, but wrong */
     struct txnlog_next next;
     bool reaches_next_file; /* the last valid record directly precedes the next file's first */
+    struct txnlog_misframed misframed; /* only if its txn continues the log */
 };
 
 static bool ends_with(struct txnlog_file *f, int64_t start, int64_t zxid)
@@ -27,11 +29,42 @@ static bool ends_with(struct txnlog_file *f, int64_t start, int64_t zxid)
            txnlog_file_find_record(f, offset, zxid, &offset) == 0;
 }
 
+/* Examines the record at the damage, which must fill the space up to the next valid record, or else
+ * up to the padding. */
+static struct txnlog_misframed find_misframed(struct txnlog_file *f, int64_t start,
+                                              const struct txnlog_record *record,
+                                              struct txnlog_next next)
+{
+    int64_t end = next.offset;
+    if (end == 0 && txnlog_file_content_end(f, &end) != 0) {
+        return (struct txnlog_misframed){ 0 };
+    }
+    struct txnlog_misframed found = txnlog_file_find_misframed(f, start, end);
+    /* A zeroed end mark looks like the beginning of the padding. */
+    if (found.part == MISFRAMED_NONE && next.offset == 0 && record->end > end) {
+        found = txnlog_file_find_misframed(f, start, record->end);
+    }
+    return found;
+}
+
+/* Returns true if the txn fits between its neighbours. A file's last record may be an unfinished
+ * write that a later epoch has dropped, so the next file must then begin with the next zxid. */
+static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next, int64_t zxid)
+{
+    if (zxid <= d->previous_zxid || (d->next_file_zxid > 0 && zxid >= d->next_file_zxid)) {
+        return false;
+    }
+    bool follows = d->previous_zxid == 0 || txnlog_is_next_zxid(d->previous_zxid, zxid) ||
+                   txnlog_is_next_zxid(d->snapshot_zxid, zxid);
+    return follows &&
+           (next.offset > 0 ? txnlog_is_next_zxid(zxid, next.zxid) : d->next_file_zxid == zxid + 1);
+}
+
 static struct survey survey(const struct txnlog_damage *d)
 {
     struct survey s = { 0 };
     struct txnlog_file f;
-    struct txnlog_record record;
+    struct txnlog_record record = { 0 };
     if (txnlog_file_open(d->fs, d->path, d->entry_bytes_max, &f) != 0) {
         return s;
     }
@@ -39,6 +72,10 @@ static struct survey survey(const struct txnlog_damage *d)
         s.is_bad = record.state == RECORD_BAD;
         s.reaches_next_file = s.next.offset > 0 && d->next_file_zxid > 0 &&
                               ends_with(&f, s.next.offset, d->next_file_zxid - 1);
+        struct txnlog_misframed found = find_misframed(&f, d->offset, &record, s.next);
+        if (found.part != MISFRAMED_NONE && continues_log(d, s.next, found.zxid)) {
+            s.misframed = found;
+        }
     }
     txnlog_file_close(&f);
     return s;
@@ -47,6 +84,23 @@ static struct survey survey(const struct txnlog_damage *d)
 bool txnlog_is_covered(int64_t next_zxid, int64_t covered_zxid)
 {
     return next_zxid - 1 <= covered_zxid && zxid_counter(next_zxid) != 1;
+}
+
+/* The count keeps a miscopied command from overwriting the txn itself. */
+static char *advise_reframing(int64_t offset, struct txnlog_misframed m, const char *word)
+{
+    bool is_length = m.part == MISFRAMED_LENGTH;
+    int count = is_length ? (int)sizeof(m.len) : 1;
+    int64_t seek = offset + TXNLOG_RECORD_HEAD_BYTES + (is_length ? -count : (int64_t)m.len);
+    char *bytes = is_length ? xasprintf("'\\%03o\\%03o\\%03o\\%03o'", m.len >> 24,
+                                        m.len >> 16 & 0xff, m.len >> 8 & 0xff, m.len & 0xff)
+                            : xasprintf("%c", TXNLOG_END_MARK);
+    char *advice = xasprintf("The checksum shows that only the record's %s is damaged. Repair it, "
+                             "which loses no txn, with `printf %s | dd of=%s bs=1 seek=%" PRId64
+                             " count=%d conv=notrunc`",
+                             is_length ? "length" : "end mark", bytes, word, seek, count);
+    free(bytes);
+    return advice;
 }
 
 /* Returns NULL if every repair loses txns. `word` is the file's path, quoted for the shell. */
@@ -64,6 +118,9 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
                          " %s`",
                          (uint64_t)s->next.zxid - 1, word);
     }
+    if (s->misframed.part != MISFRAMED_NONE) {
+        return advise_reframing(d->offset, s->misframed, word);
+    }
     if (d->offset > 0 && s->is_bad && d->next_file_zxid == d->previous_zxid + 1) {
         return xasprintf("The next log file begins with the next txn. Keep that file, and cut off "
                          "the damage, which loses no write, with `zkserver txnlog chop -z "
@@ -73,22 +130,41 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
     return NULL;
 }
 
+/* Returns the advice without its last words, "the later log files away". */
+static char *advise_giving_up(const struct txnlog_damage *d, const struct survey *s,
+                              const char *word)
+{
+    if (d->offset == 0) {
+        return xasprintf(IF_NO_COPY GIVE_UP ": save the output of `zkserver txnlog dump "
+                                            "--skip-damage %s`, and move this file and",
+                         word);
+    }
+    if (!s->is_bad && s->next.offset == 0) {
+        return xstrdup(IF_NO_COPY GIVE_UP ": move");
+    }
+    return xasprintf(IF_NO_COPY
+                     "first print the file's later valid txns with `zkserver txnlog dump "
+                     "--skip-damage %s`. They also stay in the original file, which chop keeps. "
+                     "%sThen " GIVE_UP " with: zkserver txnlog chop -z 0x%" PRIx64 " %s, and move",
+                     word,
+                     d->previous_zxid == 0
+                         ? "The first record is damaged, so chop empties only this file. "
+                         : "",
+                     (uint64_t)d->previous_zxid, word);
+}
+
 static char *advise_lossy(const struct txnlog_damage *d, const struct survey *s, const char *word)
 {
     if (d->offset == 0 && s->next.offset == 0) {
         return xstrdup(PUT_BACK MOVE_FOREIGN ", or if you give up its txns");
     }
-    if (d->offset == 0) {
-        return xasprintf(GIVE_UP ": save the output of `zkserver txnlog dump --skip-damage %s`, "
-                                 "and move this file and the later log files away",
-                         word);
-    }
-    if (!s->is_bad && s->next.offset == 0) {
-        return xstrdup(GIVE_UP ": move the later log files away");
-    }
-    return xasprintf(GIVE_UP " with: zkserver txnlog chop -z 0x%" PRIx64
-                             " %s, and move the later log files away",
-                     (uint64_t)d->previous_zxid, word);
+    char *start = advise_giving_up(d, s, word);
+    char *advice = d->next_file_zxid > 0
+                       ? xasprintf("%s the later log files away, beginning with log.%" PRIx64,
+                                   start, (uint64_t)d->next_file_zxid)
+                       : xasprintf("%s the later log files away", start);
+    free(start);
+    return advice;
 }
 
 static char *advise(const struct txnlog_damage *d, const struct survey *s)

@@ -7,6 +7,7 @@
  *
  *      only the header is damaged              write the magic number again    loses nothing
  *      the snapshot has the damaged txns       txnlog recover --covered        loses nothing
+ *      only a length or end mark is damaged    write it again                  loses nothing
  *      the next file begins where this ends    txnlog chop                     loses nothing
  *      otherwise                               txnlog chop, or move files away
  *

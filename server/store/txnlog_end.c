@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "common/xalloc.h"
 #include "server/store/txnlog_file.h"
 #include "server/store/txnlog_keep.h"
 
@@ -74,4 +75,22 @@ bool txnlog_end_hides_txns(const struct fsops *fs, const char *dir, size_t entry
                  may_have_txn_after(fs, dir, entry_bytes_max, &logs.files[logs.count - 1], zxid);
     version_list_fini(&logs);
     return hides;
+}
+
+char *txnlog_end_find_obstacle(const struct fsops *fs, const char *dir, size_t entry_bytes_max,
+                               int64_t snapshot_zxid, int64_t zxid)
+{
+    struct txnlog_reader *reader;
+    struct txnlog_entry entry;
+    if (snapshot_zxid >= zxid ||
+        txnlog_reader_open(fs, dir, snapshot_zxid, entry_bytes_max, &reader) != 0) {
+        return NULL;
+    }
+    int rc;
+    do {
+        rc = txnlog_reader_next(reader, &entry);
+    } while (rc == 1 ? entry.zxid < zxid : rc < 0 && txnlog_reader_skip_covered(reader));
+    char *error = rc == -EBADMSG || rc == -ENODATA ? xstrdup(txnlog_reader_error(reader)) : NULL;
+    txnlog_reader_close(reader);
+    return error;
 }

@@ -33,7 +33,7 @@ struct fixture_read {
     bool needs_repair;
     size_t keep_files;
     int64_t cut_bytes;
-    char text[512]; /* error, or the reason of the tail; empty: neither */
+    char text[768]; /* error, or the reason of the tail; empty: neither */
 };
 
 struct fixture_read fixture_read_log(struct fake_fs *f, const char *dir, int64_t after_zxid);

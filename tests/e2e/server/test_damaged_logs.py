@@ -64,15 +64,22 @@ class Stopped:
     def damage(self, kind, zxid):
         at = self.offset(zxid)
         self.overwrite(*{"value": (at + 50, b"\xff"), "head": (at, bytes(12)), "length": (at + 11, b"\1"),
-                         "sign": (at + 8, b"\xff"), "sector": (at, bytes(1024 - at % 512)), "header": (0, b"JUNK")}[kind])
+                         "sign": (at + 8, b"\xff"), "sector": (at, bytes(1024 - at % 512)), "header": (0, b"JUNK"),
+                         "mark": (self.offset(zxid + 1) - 1, b"C")}[kind])
+
+    def split(self, zxid):
+        """Moves the txns from zxid on into a second log file."""
+        whole, at = self.log.read_bytes(), self.offset(zxid)
+        (self.files / f"log.{zxid:x}").write_bytes(whole[:16] + whole[at:])
+        self.log.write_bytes(whole[:at])
 
     def refusal(self):
         return tool(self.bench, "start-foreground", self.server.config, status=1).stderr
 
-    def paste(self, pattern, message):
+    def paste(self, pattern, message, shell="sh"):
         """Runs a command of a message in a shell."""
         command = re.search(pattern, message)[1]
-        return self.bench.run(["sh", "-c", f'PATH="{ZKSERVER.parent}:$PATH"; {command}'])
+        return self.bench.run([shell, "-c", f'PATH="{ZKSERVER.parent}:$PATH"; {command}'])
 
     def served(self, server=None):
         server = (server or self.server).start()
@@ -110,6 +117,15 @@ def test_advised_repair_loses_nothing(stopped, kind):
     assert s.served() == ALL
 
 
+@pytest.mark.parametrize(("kind", "shell"), [("length", "dash"), ("sign", "bash"), ("mark", "dash")])
+def test_advised_repair_restores_an_intact_txn(stopped, kind, shell):
+    s = stopped()
+    intact = s.log.read_bytes()
+    s.damage(kind, 10)
+    s.paste("loses no .*? `(.*?)`", s.refusal(), shell)
+    assert s.log.read_bytes() == intact
+
+
 def test_covered_zxid_needs_a_snapshot(bench, stopped):
     s = stopped(9)
     s.damage("value", 10)
@@ -144,10 +160,12 @@ def test_recovery_makes_no_copy_beyond_the_file_size_limit(bench, stopped):
 @pytest.mark.parametrize("kind", ["head", "length", "sign"])
 def test_chop_works_as_advised_and_gives_up_no_wanted_txn(bench, stopped, kind):
     s = stopped()
+    s.damage("value", 10)  # Otherwise the length can be repaired.
     s.damage(kind, 10)
     damaged = s.log.read_bytes()
     assert "pass -z 0x9" in tool(bench, "txnlog", "chop", "-z", "30", s.log, status=1).stderr
     assert s.log.read_bytes() == damaged
+    assert numbers_in(s.paste("`(zkserver txnlog dump .*?)`", s.refusal()).stdout) == ALL - {10}
     said = chop_as_advised(s)
     assert numbers_in(s.paste("`(zkserver txnlog dump .*?)`", said).stdout) == ALL - {10}
     assert s.served() == set(range(2, 10))
@@ -167,6 +185,14 @@ def test_chop_beyond_the_end_cuts_at_a_bad_checksum(bench, stopped):
     s.damage("value", 10)
     assert "the log ends at the damage" in tool(bench, "txnlog", "chop", "-z", "0x7fffffffffffffff", s.log).stderr
     assert s.served() == set(range(2, 10))
+
+
+def test_chop_beyond_the_end_cuts_off_trailing_garbage(bench, stopped):
+    s = stopped()
+    end = s.offset(COUNT + 1)
+    s.overwrite(end, b"\xff" * 100)
+    assert "the log ends at the damage" in tool(bench, "txnlog", "chop", "-z", "0x7fffffffffffffff", s.log).stderr
+    assert s.log.stat().st_size == end
 
 
 @pytest.mark.apache
@@ -191,6 +217,27 @@ def test_last_zxid_needs_the_log_or_a_valid_snapshot(bench, stopped):
     os.truncate(s.log, s.offset(10))
     done = tool(bench, "last-zxid", s.server.config)
     assert done.stdout == "0x9\n" and f"{snapshot} does not count" in done.stderr
+
+
+@pytest.mark.parametrize("kind", ["value", "head", "length"])
+def test_last_zxid_warns_of_an_older_log_that_recovery_needs(bench, stopped, kind):
+    s = stopped(20)
+    s.split(30)
+    intact = s.log.read_bytes()
+
+    def warning(*damaged_zxids):
+        s.log.write_bytes(intact)
+        for zxid in damaged_zxids:
+            s.damage(kind, zxid)
+        done = tool(bench, "last-zxid", s.server.config)
+        assert done.stdout == f"{COUNT:#x}\n"
+        return done.stderr
+
+    assert warning() == warning(20, 10) == ""
+    assert all("would not reach this zxid" in warning(*zxids) for zxids in ([21], [29], [25, 10]))
+    os.truncate(s.files / "snapshot.14", 100)
+    assert warning() == ""
+    assert "would not reach this zxid" in warning(10)
 
 
 @pytest.mark.parametrize("digests", ["true", "false"])
@@ -233,14 +280,15 @@ def test_copies_are_no_more_readable_than_their_log(bench, stopped, restriction)
     assert [access(file) for file in (s.log, *s.files.glob("damaged-*"))] == [expected] * 2
 
 
-def test_chop_gives_a_public_log_to_the_owner_of_the_directory(bench, stopped):
+@pytest.mark.parametrize(("group", "mode"), [(2, 0o644), (1, 0o640)])
+def test_chop_gives_a_readable_log_to_the_owner_of_the_directory(bench, stopped, group, mode):
     """The server can read a log that another user has copied into its directory, and must be able to use the result."""
     privileges.require(privileges.USERS)
     s = stopped()
     s.damage("value", 10)
     shutil.chown(s.files, 1, 1)
-    shutil.chown(s.log, 2, 2)
-    s.log.chmod(0o644)
+    shutil.chown(s.log, 2, group)
+    s.log.chmod(mode)
     tool(bench, "txnlog", "chop", "-z", "9", s.log)
     assert access(s.log)[:2] == (1, 1)
 

@@ -406,7 +406,63 @@ static void test_advice_for_a_shortened_file_has_no_chop(void **state)
     fixture_write_log(f, DIR, 1, 5);
     fixture_write_log(f, DIR, 6, 9);
     fixture_cut(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
-    assert_advice(f, 0, "after the damage: move the later log files away");
+    assert_advice(f, 0, "after the damage: move the later log files away, beginning with log.6");
+}
+
+enum { AT_CHECKSUM_END = 7, AT_LENGTH = 8 };
+
+/* Flips one byte of log.1 for the time of the check. */
+static void assert_advice_on_flip(struct fake_fs *f, size_t offset, const char *part)
+{
+    fixture_flip(f, LOG, offset);
+    assert_advice(f, 0, part);
+    fixture_flip(f, LOG, offset);
+}
+
+static void test_advice_restores_a_length_or_an_end_mark(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, 6, 9);
+    for (size_t i = 0; i < 5; i++) {
+        size_t at = record_at(f, LOG, i);
+        size_t mark = record_at(f, LOG, i + 1) - 1;
+        char *length_repair =
+            xasprintf("`printf '\\000\\000\\000\\125' | dd of=" LOG " bs=1 seek=%zu count=4 ",
+                      at + AT_LENGTH);
+        char *mark_repair = xasprintf("`printf B | dd of=" LOG " bs=1 seek=%zu count=1 ", mark);
+        for (size_t byte = AT_LENGTH; byte < TXNLOG_RECORD_HEAD_BYTES; byte++) {
+            assert_advice_on_flip(f, at + byte, length_repair);
+        }
+        assert_advice_on_flip(f, mark, mark_repair);
+        zero(f, LOG, mark, mark + 1);
+        assert_advice(f, 0, mark_repair);
+        fixture_poke(f, LOG, mark, TXNLOG_END_MARK);
+        free(mark_repair);
+        free(length_repair);
+    }
+}
+
+static void test_advice_does_not_trust_a_bad_checksum(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    size_t at = record_at(f, LOG, 4);
+    size_t mark = record_at(f, LOG, 5) - 1;
+    assert_advice_on_flip(f, TXNLOG_HEADER_BYTES + IN_ENTRY, "is damaged, so chop empties only");
+    fixture_flip(f, LOG, at + AT_CHECKSUM_END);
+    assert_advice(f, 0, "`zkserver txnlog dump --skip-damage " LOG "`. They also stay in");
+    assert_advice_on_flip(f, at + AT_LENGTH, "chop -z 0x4 ");
+    assert_advice_on_flip(f, mark, "chop -z 0x4 ");
+}
+
+/* The write of txn 5 was cut off, and the next epoch may have begun without it. */
+static void test_advice_does_not_complete_the_last_write_of_an_epoch(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
+    assert_advice_on_flip(f, record_at(f, LOG, 5) - 1, "give up every txn after the damage");
 }
 
 static void test_advice_finds_missing_txns_after_zeros(void **state)
@@ -516,6 +572,9 @@ int main(void)
         T(test_S8_advice_leaves_no_gap_before_an_epoch),
         T(test_advice_keeps_a_next_file_that_has_the_next_txn),
         T(test_advice_for_a_shortened_file_has_no_chop),
+        T(test_advice_restores_a_length_or_an_end_mark),
+        T(test_advice_does_not_trust_a_bad_checksum),
+        T(test_advice_does_not_complete_the_last_write_of_an_epoch),
         T(test_advice_finds_missing_txns_after_zeros),
         T(test_advice_does_not_revive_a_torn_batch),
         T(test_end_tells_damage_from_an_unfinished_write),

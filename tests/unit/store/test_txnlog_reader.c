@@ -380,7 +380,8 @@ static void test_L4_damage_before_synced_txns_is_a_stop(void **state)
         size_t at = record_at(2) + places[i];
         fixture_flip(f, "/d/log.1", at);
         assert_refused(f, -EBADMSG, "at offset 212, after zxid 0x2, and valid txns follow");
-        assert_refused(f, -EBADMSG, "txnlog chop -z 0x2 /d/log.1");
+        bool is_intact = places[i] != AT_ENTRY + 50 && places[i] != AT_CHECKSUM;
+        assert_refused(f, -EBADMSG, is_intact ? "dd of=/d/log.1" : "txnlog chop -z 0x2 /d/log.1");
         fixture_flip(f, "/d/log.1", at);
     }
     /* A page of zeros looks like padding, a lost header like an empty file. */
