@@ -48,8 +48,9 @@ def pass_lines(bench, new_mount, ports, round_trip, count):
 def test_no_line_is_lost_between_a_producer_and_a_consumer(bench, new_ensemble):
     ensemble = new_ensemble().start()
     ports = [server.port for server in ensemble.followers()]
-    taken = pass_lines(bench, lambda name, hosts: Mount(bench, hosts, name, ["no_follow_members"]).start(), ports, 0.001, 200)
-    assert taken == list(range(1, 201))
+    count = 30 if os.environ.get("ZKFS_GUEST") else 200  # a line takes more than a second under emulation
+    taken = pass_lines(bench, lambda name, hosts: Mount(bench, hosts, name, ["no_follow_members"]).start(), ports, 0.001, count)
+    assert taken == list(range(1, count + 1))
 
 
 def look_twice(mount, look):

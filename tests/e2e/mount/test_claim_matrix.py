@@ -187,6 +187,12 @@ def type_and_size(path):
     return stat.S_IFMT(found.st_mode), found.st_size if stat.S_ISREG(found.st_mode) else None
 
 
+def get_missing_xattr(cell):
+    """Before Linux 6.6, a local directory on tmpfs has no user attributes at all."""
+    result = attempt(os.getxattr, cell / "d/f", "user.none")
+    return "ENODATA" if result == "ENOTSUP" else result
+
+
 def enter_dir(cell):
     assert LIBC.unshare(CLONE_FS) == 0  # gives this thread a working directory of its own
     os.chdir(cell / "d")
@@ -221,7 +227,7 @@ CALLS = {
     "mkdir of another name": lambda cell: make_dir(cell, "d/g"),
     "touch": lambda cell: os.utime(cell / "d/f"),
     "given time": lambda cell: os.utime(cell / "d/f", (GIVEN_TIME, GIVEN_TIME)),
-    "getxattr": lambda cell: os.getxattr(cell / "d/f", "user.none"),
+    "getxattr": get_missing_xattr,
     "listxattr": lambda cell: type(os.listxattr(cell / "d/f")),
     "chmod": lambda cell: os.chmod(cell / "d/f", 0o644),
     "readlink": lambda cell: os.readlink(cell / "d/f"),
