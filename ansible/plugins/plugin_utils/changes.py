@@ -175,8 +175,10 @@ def find_client_changes(
     outdated = [unit for unit in mounts + followers if unit["is_outdated"]]
     old_units = {path for path, found in state["files"].items() if path.startswith(paths.UNIT_DIRECTORY) and found["is_managed"]}
     removed = sorted(old_units - {each["path"] for each in unit_files})
+    # The state is from before the server's part of the run, which has installed the packages that both parts need.
+    own_packages = [package for package in packages if not host.is_server or package.name == "zkfs"]
     return {
-        "packages": describe_packages(packages, state),
+        "packages": describe_packages(own_packages, state),
         "other_packages": sorted({package for unit in outdated for package in unit.get("packages", [])}),
         "services": sorted({unit["service"] for unit in outdated if unit.get("service")}),
         "secret_files": list_differing(state, secret_files),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Mapping
 
 from ..module_utils import paths
+from .changes import Secrets
 from .secret_files import HIDDEN_NAME, PLAIN_NAME, Directory, list_private
 from .settings import Host
 
@@ -29,3 +30,10 @@ def list_next_steps(hosts: list[Host], plan: Mapping[str, Any], directory: Direc
         steps.append("To publish, add a host to the group zkfs_publishers, and run the playbook again.")
         host, options, path = next(host for host in hosts if host.is_server), paths.ADMIN_OPTIONS, "/"
     return [*steps, f"To look at the tree, run this as root on {host.name}:", f"    zkcli -server {plan['servers']} -o {options} ls {path}"]
+
+
+def list_unfinished_changes(secrets: Secrets, needs_old_ca: bool) -> list[str]:
+    """These steps may follow only a run in which every host has succeeded."""
+    olds = [f"the old password of {login}" for login in secrets.passwords.old]
+    olds += ["the old CA"] if secrets.authority.old_certificates and not needs_old_ca else []
+    return [f"The hosts still admit {old}. If no host has failed, remove it from your secrets, and run the playbook again." for old in olds]

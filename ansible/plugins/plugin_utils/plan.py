@@ -14,7 +14,7 @@ from ..module_utils.pem import fingerprint
 from . import certificates, ensemble, layout, logins, ownership, secret_files
 from .changes import Secrets, State, describe_server_unit, format_connection
 from .errors import Refusal, join, require
-from .next_steps import list_next_steps
+from .next_steps import list_next_steps, list_unfinished_changes
 from .packages import choose_packages, list_outdated, warn_of_misfit
 from .render import settings_of
 from .settings import Host, Shared, list_addresses
@@ -60,8 +60,8 @@ def make_plan(survey: Survey, secrets: Secrets, now: datetime.datetime) -> dict[
     certificate_plan = plan_certificates(survey, secrets, now)
     if not survey.shared.allow_retired:
         check_not_retired(survey, secrets)
-    creates_secrets = bool(login_plan["new_passwords"] or certificate_plan["requests"])
-    notes += secret_files.check_place(survey.directory, creates_secrets)
+    new_names = [f"{login}.password" for login in login_plan["new_passwords"]] + [f"{name}.pem" for name in certificate_plan["requests"]]
+    notes += secret_files.check_place(survey.directory, new_names)
     if len({deployment.subtree for deployment in record}) > 1:
         notes.append(f"Several deployments share {survey.directory.path}, so each can change the others' files: {'; '.join(map(str, record))}.")
     if kept := certificate_plan["kept_certificates"]:
@@ -81,7 +81,8 @@ def make_plan(survey: Survey, secrets: Secrets, now: datetime.datetime) -> dict[
         "vault_sample": secret_files.choose_sample(survey.directory),
         "notes": notes,
     }
-    return {**plan, "next_steps": list_next_steps(survey.hosts, plan, survey.directory, creates_secrets)}
+    steps = list_next_steps(survey.hosts, plan, survey.directory, bool(new_names)) + list_unfinished_changes(secrets, bool(kept))
+    return {**plan, "next_steps": steps}
 
 
 def plan_record(survey: Survey) -> list[ownership.Deployment]:

@@ -69,8 +69,11 @@ def choose_sample(directory: Directory) -> str:
     return min(candidates, key=lambda name: (name not in OWN_NAMES, name.endswith(".bak"), name), default="")
 
 
-def check_place(directory: Directory, creates_secrets: bool) -> list[str]:
-    """Refuses to put the first secrets into an unsafe place. Returns warnings, because a deployment that is there must keep working."""
+def check_place(directory: Directory, new_names: list[str]) -> list[str]:
+    """Refuses to put the first secrets into an unsafe place. Returns warnings, because a deployment that is there must keep working.
+
+    `new_names` are the files that the run is about to write.
+    """
     path, private = directory.path, list_private(directory)
     problem = ""
     if directory.inventory:
@@ -80,10 +83,10 @@ def check_place(directory: Directory, creates_secrets: bool) -> list[str]:
     elif directory.is_in_collection:
         problem = f"{path} is inside the installed collection, so the next installation of the collection deletes it."
         remedy = "Move the directory, and give zkfs_secrets a path that is relative to the inventory."
-    require(not problem or private or not creates_secrets, f"{problem} Remove the variable zkfs_secrets, or give it another place.")
+    require(not problem or private or not new_names, f"{problem} Remove the variable zkfs_secrets, or give it another place.")
     warnings = [f"{problem} {remedy}"] if problem and private else []
     if OWN_NAMES & set(directory.hidden_names):
         warnings.append(f"The run uses {path}, and ignores the secrets in {HIDDEN_NAME} beside it. Keep only the current directory.")
-    if choose_sample(directory) and (clear := [name for name in private if name not in directory.encrypted]):
+    if choose_sample(directory) and (clear := [name for name in private if name not in directory.encrypted + new_names]):
         warnings.append(f"Other files in {path} are encrypted, but these are not: {join(clear)}. Use ansible-vault encrypt before you commit them.")
     return warnings

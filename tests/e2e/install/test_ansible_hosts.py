@@ -9,7 +9,7 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from harness.bench import ZKCLI
-from harness.collection import NATIVE, RELEASE, SERVERS, Refusal, Site, disks, make_state, packages, paths, server_utils, settings, tree
+from harness.collection import NATIVE, RELEASE, SERVERS, Refusal, Site, changes, disks, make_state, packages, paths, server_utils, settings, tree
 
 
 @pytest.fixture
@@ -228,6 +228,17 @@ def test_a_half_installed_package_is_installed_again(site):
     del site.states["ci"]["versions"]["zkcli"]
     site.states["ci"]["versions"]["zkfs"] = "0.9"
     assert [package["is_broken"] for package in site.find_changes("ci", site.plan())["packages"]] == [False, True]
+
+
+def test_a_server_that_also_mounts_installs_each_package_once(site):
+    site.groups["zk1"] = ["zkservers", "zkfs_writers"]
+    made = site.plan()
+    site.create_secrets(made)
+    host = site.list_hosts()[0]
+    for system, sources in (("debian 12", NATIVE[:1]), ("debian 13", [])):
+        state = make_state(system=system)
+        found = changes.find_client_changes(host, state, site.store.read_secrets([host]), made, packages.choose_packages(host, state, RELEASE, "client"), 0)
+        assert [os.path.basename(package["source"]) for package in found["packages"]] == sources
 
 
 def test_a_debian_13_host_with_only_the_servers_packages_learns_how_to_switch(site):

@@ -148,7 +148,8 @@ def test_new_secrets_and_their_copies_are_encrypted_if_one_is(tmp_path):
     (tmp_path / "ca.key").write_text("$ANSIBLE_VAULT;1.2;AES256;production\nyek")
     (tmp_path / "web.pem").write_text("clear key")
     files = store.Store(str(tmp_path), ReversingVault())
-    assert "these are not: web.pem" in secret_files.check_place(files.describe([]), False)[0]
+    assert "these are not: web.pem" in secret_files.check_place(files.describe([]), [])[0]
+    assert secret_files.check_place(files.describe([]), ["web.pem"]) == []
     files.add_secrets({"web.pem": "new key", "admin.password": "word"}, secret_files.choose_sample(files.describe([])))
     assert {path.read_text().split()[0] for path in tmp_path.iterdir()} == {"$ANSIBLE_VAULT;1.2;AES256;production"}
     assert sorted(files.read(path.name) for path in tmp_path.iterdir()) == ["clear key", "key", "new key", "word"]
@@ -277,7 +278,7 @@ def test_an_outdated_copy_brings_no_secret_back(deployed, name, old_name, betwee
     rename(deployed, name, old_name)
     deployed.deploy()
     refuses_copy(earlier, between)
-    deployed.deploy()
+    assert deployed.deploy()["next_steps"][-1].startswith("The hosts still admit the old")
     middle = copy_secrets(deployed, "middle")
     (deployed.secrets / old_name).unlink()
     deployed.deploy()
