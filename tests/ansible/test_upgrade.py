@@ -49,7 +49,7 @@ def interrupt_installation(fleet, **options):
 def switch_to_bundle(fleet, **options):
     """The bundle gives its data and settings to the next installation, even after a purge."""
     fleet.sh("cd upgrade; mkdir bundle; cp newer/zkfs-bundled_* bundle")
-    fleet.refuses("zk5 needs zkserver_", "--limit", "zk5", zkfs_packages="bundle", **options)
+    fleet.refuses("zk5 needs zkfs_", "--limit", "zk5", zkfs_packages="bundle", **options)
     for host, command in (("zk5", "remove zkserver zkcli zkfs"), ("zk6", "purge zkfs-bundled")):
         fleet.on(host, f"apt-get -y {command}; test $(systemctl show -P MainPID zkserver) = 0; ls /etc/zkserver/zoo.cfg /srv/zk/data/myid")
         fleet.deploy("--limit", host, zkfs_packages="bundle", **options)
