@@ -66,6 +66,8 @@ def test_a_rollout_and_a_rollback(apache, tls):
     assert not apache.deploy(**options).changed
     if not tls:
         apache.sh("apache/usr/bin/zkcli -server control create /theirs")
+        apache.refuses("belong to another deployment", "--limit", "web4", **{**options, "zkfs_subtree": "/theirs"})
+        apache.write(f"{directory}/secrets/deployment.txt", "/theirs control\n")
         run = apache.play("--limit", "web4", **{**options, "zkfs_subtree": "/theirs"})
         assert run.status != 0 and "does not belong to this publisher" in run.output, run
         assert "'world,'anyone" in apache.sh("apache/usr/bin/zkcli -server control getAcl /theirs")
