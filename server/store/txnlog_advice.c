@@ -103,6 +103,16 @@ static char *advise_reframing(int64_t offset, struct txnlog_misframed m, const c
     return advice;
 }
 
+/* Returns true if the damaged record is the file's last, the snapshot contains its txn, and the
+ * next file continues the snapshot. */
+static bool is_whole_file_covered(const struct txnlog_damage *d, const struct survey *s)
+{
+    return s->is_bad && s->next.offset == 0 && d->previous_zxid > 0 &&
+           d->previous_zxid < d->snapshot_zxid && d->next_file_zxid > 0 &&
+           (d->next_file_zxid <= d->snapshot_zxid ||
+            txnlog_is_next_zxid(d->snapshot_zxid, d->next_file_zxid));
+}
+
 /* Returns NULL if every repair loses txns. `word` is the file's path, quoted for the shell. */
 static char *advise_lossless(const struct txnlog_damage *d, const struct survey *s,
                              const char *word)
@@ -126,6 +136,11 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
                          "the damage, which loses no write, with `zkserver txnlog chop -z "
                          "0x%" PRIx64 " %s`",
                          (uint64_t)d->previous_zxid, word);
+    }
+    if (is_whole_file_covered(d, s)) {
+        /* An earlier file that stayed would hide the gap from a leader, if an epoch follows it. */
+        return xstrdup("The snapshot contains the damaged txn, which is the file's last. Move this "
+                       "file and all earlier log files away, which loses no write");
     }
     return NULL;
 }

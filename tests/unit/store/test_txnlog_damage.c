@@ -456,6 +456,16 @@ static void test_advice_does_not_trust_a_bad_checksum(void **state)
     assert_advice_on_flip(f, mark, "chop -z 0x4 ");
 }
 
+static void test_covered_last_txn_of_an_epoch_costs_no_later_file(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 5, "Move this file and all earlier log files away, which loses no write");
+    assert_advice(f, 4, "give up every txn after the damage");
+}
+
 /* The write of txn 5 was cut off, and the next epoch may have begun without it. */
 static void test_advice_does_not_complete_the_last_write_of_an_epoch(void **state)
 {
@@ -575,6 +585,7 @@ int main(void)
         T(test_advice_restores_a_length_or_an_end_mark),
         T(test_advice_does_not_trust_a_bad_checksum),
         T(test_advice_does_not_complete_the_last_write_of_an_epoch),
+        T(test_covered_last_txn_of_an_epoch_costs_no_later_file),
         T(test_advice_finds_missing_txns_after_zeros),
         T(test_advice_does_not_revive_a_torn_batch),
         T(test_end_tells_damage_from_an_unfinished_write),
