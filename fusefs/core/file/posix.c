@@ -162,7 +162,10 @@ bool posix_must_retry_open(const struct request *r, struct inode *inode, int fla
     if (m->kernel == KERNEL_MODE_SENT && !is_invalidated_again) {
         note_mode_current(inode);
     }
-    if (m->kernel == KERNEL_MODE_CURRENT || surely_allows(r, inode, flags)) {
+    if (m->kernel == KERNEL_MODE_CURRENT) {
+        return r->has_inherited_doubt && !surely_allows(r, inode, flags);
+    }
+    if (surely_allows(r, inode, flags)) {
         return false;
     }
     if (!inode_is_mode_being_renewed(inode) || is_invalidated_again) {

@@ -53,8 +53,11 @@ struct request {
     pid_t thread; /* the calling thread, which waits for the reply */
     uid_t uid;    /* the caller's file system user id; gid is its group id */
     gid_t gid;
+    /* True for an open that arrived while posix_inherits_retry was true. The kernel may have
+     * checked it against an old mode, even if it has fetched the new one since. */
+    bool has_inherited_doubt;
     /* Those of S_IROTH and S_IWOTH that the caller is known to have through its capabilities. Only
-     * an open asks /proc for them, and only if posix_inherits_retry is true. */
+     * an open with has_inherited_doubt asks /proc for them. */
     unsigned overridden_bits;
     /* Determines how a signal affects the request. The operation may change the kind while it
      * runs. */

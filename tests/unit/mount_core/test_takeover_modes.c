@@ -4,6 +4,7 @@
 #include "tests/unit/mount_calls.h"
 
 #include "fusefs/core/notify/invalidation.h"
+#include "fusefs/core/ops/ops.h"
 #include "fusefs/core/tree/cache.h"
 
 enum { OWNER = 1000, OTHER = 1001, GROUP = 50 };
@@ -52,14 +53,43 @@ static void take_over(void)
 }
 
 /* An open for appending needs neither a server nor the file's size. */
+static struct op append_by(uid_t uid)
+{
+    return (struct op){ .kind = OP_OPEN,
+                        .ino = file,
+                        .uid = uid,
+                        .gid = uid,
+                        .has_file = true,
+                        .file.flags = O_WRONLY | O_APPEND };
+}
+
 static int open_as(uid_t uid)
 {
-    call((struct op){ .kind = OP_OPEN,
-                      .ino = file,
-                      .uid = uid,
-                      .gid = uid,
-                      .has_file = true,
-                      .file.flags = O_WRONLY | O_APPEND });
+    call(append_by(uid));
+    return reply;
+}
+
+/* Begins an open, and leaves its query of /proc in `held`. */
+static void begin_open_as(uid_t uid, struct mount_actions *held)
+{
+    static char request;
+    struct op op = append_by(uid);
+    op.req = (fuse_req_t)&request;
+    op.thread = THREAD + 1;
+    struct request r;
+    actions_init(held);
+    core->actions = held;
+    request_begin(&r, core, &op);
+    ops_run(&r, &op);
+    core->actions = &open_step;
+}
+
+static int finish_open(struct mount_actions *held)
+{
+    reply = NO_REPLY;
+    close_step();
+    carry_out_actions(held);
+    reopen_step();
     return reply;
 }
 
@@ -104,6 +134,31 @@ static void test_a_caller_with_a_capability_is_not_refused_by_both_daemons(void 
     assert_int_equal(open_as(OTHER), ESTALE);
 }
 
+static void test_another_open_does_not_clear_one_that_waits_for_proc(void **state)
+{
+    (void)state;
+    change_mode(0600);
+    take_over();
+    struct mount_actions held;
+    begin_open_as(OTHER, &held);
+    assert_int_equal(open_as(OTHER), ESTALE);
+    send_attributes();
+    assert_int_equal(finish_open(&held), ESTALE);
+    assert_int_equal(open_as(OTHER), 0); /* the kernel has checked this one against the new mode */
+}
+
+static void test_a_capability_counts_although_another_open_was_refused_meanwhile(void **state)
+{
+    (void)state;
+    change_mode(0600);
+    take_over();
+    struct mount_actions held;
+    begin_open_as(OTHER, &held);
+    assert_int_equal(open_as(OTHER), ESTALE);
+    query_results[PROC_QUERY_OVERRIDES] = S_IROTH | S_IWOTH;
+    assert_int_equal(finish_open(&held), 0);
+}
+
 static void test_a_group_members_open_is_not_refused_by_both_daemons(void **state)
 {
     (void)state;
@@ -144,6 +199,8 @@ int main(void)
         TEST(test_the_doubt_outlasts_two_takeovers),
         TEST(test_a_private_file_stays_in_doubt_after_a_refused_open),
         TEST(test_a_caller_with_a_capability_is_not_refused_by_both_daemons),
+        TEST(test_another_open_does_not_clear_one_that_waits_for_proc),
+        TEST(test_a_capability_counts_although_another_open_was_refused_meanwhile),
         TEST(test_a_group_members_open_is_not_refused_by_both_daemons),
         TEST(test_a_queued_invalidation_is_sent_before_the_refusal),
         TEST(test_the_scan_spares_a_repeated_open),
