@@ -64,7 +64,7 @@ spec:
             matchLabels: {app: zkserver}
       containers:
         - name: zkserver
-          image: zkserver:0.8.0
+          image: zkserver:0.9.0
           env:
             # A pod's ordinal selects its line: zk-0 is server.1.
             - name: ZOO_SERVERS

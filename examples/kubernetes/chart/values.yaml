@@ -1,7 +1,7 @@
 # These defaults suit a trial. For production, start from values-production.yaml, values-recommended.yaml and docs/kubernetes.md.
 server:
   enabled: true
-  image: zkserver:0.8.0
+  image: zkserver:0.9.0
   # The number of voters: 1, 3, 5 or 7. Change it by two at a time.
   replicas: 3
   # The number of members without a vote. A voter must become an observer before you remove it.
@@ -48,7 +48,7 @@ server:
 
 mount:
   enabled: true
-  image: zkfs:0.8.0
+  image: zkfs:0.9.0
   # An existing ensemble, such as zk1:2181,zk2:2181/app. The default is this chart's.
   hosts: ""
   # Options of zkfs(8), such as [ro] or [layout=dubbo]. allow_other and cache_dir= are always set.
