@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/auth_file.h"
+#include "common/redact.h"
 #include "common/xalloc.h"
 
 /* One entry of the specification. */
@@ -86,7 +88,9 @@ static size_t read_option(struct command_args *args, char *const *words, const c
         if (add_letters(args, known, name)) {
             return 1;
         }
-        *error = xasprintf("Unrecognized option: %s", words[0]);
+        char *shown = auth_file_is_meant(name) ? redact_value(words[0]) : xstrdup(words[0]);
+        *error = xasprintf("Unrecognized option: %s", shown);
+        free(shown);
         return 0;
     }
     if (!o.takes_value || name[len] == '=') {

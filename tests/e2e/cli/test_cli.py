@@ -310,6 +310,8 @@ def test_refusals_repeat_no_password(zkcli):
     for words in ["-o", f"auth={login}"], ["-o", login], ["-o", f"auth_file={login}"], [f"--auth={login}"]:
         status, _, err = zkcli(*words, "ls", "/")
         assert status == MISUSED and "auth_file=FILE" in err and "hunter2" not in err, words
+    status, _, err = zkcli("ls", f"--auth={login}", "/")
+    assert status != OK and "Unrecognized option: --auth=..." in err
     for words in ["addauth", login], [login]:
         status, _, err = zkcli(*words)
         assert status != OK and "digest:..." in err and "hunter2" not in err, words

@@ -58,6 +58,7 @@ def test_wrong_command_lines(bench):
     for words, message in {
         "": "usage",
         "folow": "unknown command",
+        "--auth=digest:bob:hunter2 status": "unknown command '--auth=...'",
         "follow x": "give --to",
         "follow x --to": "needs a value",
         "follow x --to y --group x/g": "inside the source",
