@@ -8,18 +8,21 @@
 #include "common/xalloc.h"
 #include "server/core/zxid.h"
 #include "server/store/txnlog.h"
+#include "server/store/txnlog_survey.h"
 
 #define PUT_BACK "If you have a complete copy of the file, put it in its place. "
 #define IF_NO_COPY PUT_BACK "Only if you have none, "
 #define GIVE_UP "give up every txn after the damage"
 #define MOVE_FOREIGN "Move the file away only if this server did not write it"
 
-/* What is at the damaged place, and after it. A file that cannot be read leaves all fields 0. */
+/* What is at the damaged place, and after it. After a damaged header, `misframed` describes the
+ * first record. A file that cannot be read leaves all fields 0. */
 struct survey {
     bool is_bad; /* the record is complete, but wrong */
     struct txnlog_next next;
     bool reaches_next_file; /* the last valid record directly precedes the next file's first */
-    struct txnlog_misframed misframed; /* only if its txn continues the log */
+    enum misframed_part misframed; /* only if the record's txn continues the log */
+    uint32_t entry_len;            /* of a misframed record */
 };
 
 static bool ends_with(struct txnlog_file *f, int64_t start, int64_t zxid)
@@ -29,35 +32,22 @@ static bool ends_with(struct txnlog_file *f, int64_t start, int64_t zxid)
            txnlog_file_find_record(f, offset, zxid, &offset) == 0;
 }
 
-/* Examines the record at the damage, which must fill the space up to the next valid record, or else
- * up to the padding. */
-static struct txnlog_misframed find_misframed(struct txnlog_file *f, int64_t start,
-                                              const struct txnlog_record *record,
-                                              struct txnlog_next next)
+/* Returns true if the record's txn belongs at this place. One without an end mark may be an
+ * unfinished write that a later epoch has dropped, so whatever follows must have the next zxid. */
+static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next,
+                          const struct txnlog_misframed *m)
 {
-    int64_t end = next.offset;
-    if (end == 0 && txnlog_file_content_end(f, &end) != 0) {
-        return (struct txnlog_misframed){ 0 };
-    }
-    struct txnlog_misframed found = txnlog_file_find_misframed(f, start, end);
-    /* A zeroed end mark looks like the beginning of the padding. */
-    if (found.part == MISFRAMED_NONE && next.offset == 0 && record->end > end) {
-        found = txnlog_file_find_misframed(f, start, record->end);
-    }
-    return found;
-}
-
-/* Returns true if the txn fits between its neighbours. A file's last record may be an unfinished
- * write that a later epoch has dropped, so the next file must then begin with the next zxid. */
-static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next, int64_t zxid)
-{
+    int64_t zxid = m->record.zxid;
     if (zxid <= d->previous_zxid || (d->next_file_zxid > 0 && zxid >= d->next_file_zxid)) {
         return false;
     }
     bool follows = d->previous_zxid == 0 || txnlog_is_next_zxid(d->previous_zxid, zxid) ||
                    txnlog_is_next_zxid(d->snapshot_zxid, zxid);
-    return follows &&
-           (next.offset > 0 ? txnlog_is_next_zxid(zxid, next.zxid) : d->next_file_zxid == zxid + 1);
+    if (!follows || m->part != MISFRAMED_ZERO_END_MARK) {
+        return follows;
+    }
+    return next.offset > 0 ? txnlog_is_next_zxid(zxid, next.zxid)
+                           : d->next_file_zxid == 0 || d->next_file_zxid - 1 == zxid;
 }
 
 static struct survey survey(const struct txnlog_damage *d)
@@ -68,13 +58,15 @@ static struct survey survey(const struct txnlog_damage *d)
     if (txnlog_file_open(d->fs, d->path, d->entry_bytes_max, &f) != 0) {
         return s;
     }
-    if (txnlog_file_survey(&f, d->offset, d->previous_zxid, &record, &s.next) == 0) {
+    if (txnlog_survey(&f, d->offset, d->previous_zxid, &record, &s.next) == 0) {
         s.is_bad = record.state == RECORD_BAD;
         s.reaches_next_file = s.next.offset > 0 && d->next_file_zxid > 0 &&
                               ends_with(&f, s.next.offset, d->next_file_zxid - 1);
-        struct txnlog_misframed found = find_misframed(&f, d->offset, &record, s.next);
-        if (found.part != MISFRAMED_NONE && continues_log(d, s.next, found.zxid)) {
-            s.misframed = found;
+        struct txnlog_misframed found =
+            txnlog_survey_frame(&f, d->offset > 0 ? d->offset : TXNLOG_HEADER_BYTES, s.next);
+        if (found.part != MISFRAMED_NONE && continues_log(d, s.next, &found)) {
+            s.misframed = found.part;
+            s.entry_len = (uint32_t)found.record.len;
         }
     }
     txnlog_file_close(&f);
@@ -87,13 +79,14 @@ bool txnlog_is_covered(int64_t next_zxid, int64_t covered_zxid)
 }
 
 /* The count keeps a miscopied command from overwriting the txn itself. */
-static char *advise_reframing(int64_t offset, struct txnlog_misframed m, const char *word)
+static char *advise_reframing(int64_t offset, const struct survey *s, const char *word)
 {
-    bool is_length = m.part == MISFRAMED_LENGTH;
-    int count = is_length ? (int)sizeof(m.len) : 1;
-    int64_t seek = offset + TXNLOG_RECORD_HEAD_BYTES + (is_length ? -count : (int64_t)m.len);
-    char *bytes = is_length ? xasprintf("'\\%03o\\%03o\\%03o\\%03o'", m.len >> 24,
-                                        m.len >> 16 & 0xff, m.len >> 8 & 0xff, m.len & 0xff)
+    uint32_t len = s->entry_len;
+    bool is_length = s->misframed == MISFRAMED_LENGTH;
+    int count = is_length ? (int)sizeof(len) : 1;
+    int64_t seek = offset + TXNLOG_RECORD_HEAD_BYTES + (is_length ? -count : (int64_t)len);
+    char *bytes = is_length ? xasprintf("'\\%03o\\%03o\\%03o\\%03o'", len >> 24, len >> 16 & 0xff,
+                                        len >> 8 & 0xff, len & 0xff)
                             : xasprintf("%c", TXNLOG_END_MARK);
     char *advice = xasprintf("The checksum shows that only the record's %s is damaged. Repair it, "
                              "which loses no txn, with `printf %s | dd of=%s bs=1 seek=%" PRId64
@@ -117,7 +110,8 @@ static bool is_whole_file_covered(const struct txnlog_damage *d, const struct su
 static char *advise_lossless(const struct txnlog_damage *d, const struct survey *s,
                              const char *word)
 {
-    if (d->offset == 0 && s->next.offset == TXNLOG_HEADER_BYTES) {
+    if (d->offset == 0 &&
+        (s->next.offset == TXNLOG_HEADER_BYTES || s->misframed != MISFRAMED_NONE)) {
         return xasprintf("Repair the header, which loses no txn, with `printf ZKLG | dd of=%s "
                          "conv=notrunc`. " MOVE_FOREIGN,
                          word);
@@ -128,8 +122,8 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
                          " %s`",
                          (uint64_t)s->next.zxid - 1, word);
     }
-    if (s->misframed.part != MISFRAMED_NONE) {
-        return advise_reframing(d->offset, s->misframed, word);
+    if (s->misframed != MISFRAMED_NONE) {
+        return advise_reframing(d->offset, s, word);
     }
     if (d->offset > 0 && s->is_bad && d->next_file_zxid == d->previous_zxid + 1) {
         return xasprintf("The next log file begins with the next txn. Keep that file, and cut off "
@@ -175,7 +169,9 @@ static char *advise_lossy(const struct txnlog_damage *d, const struct survey *s,
     }
     char *start = advise_giving_up(d, s, word);
     char *advice = d->next_file_zxid > 0
-                       ? xasprintf("%s the later log files away, beginning with log.%" PRIx64,
+                       ? xasprintf("%s the later log files away, beginning with log.%" PRIx64
+                                   ". Keep them: `zkserver txnlog dump` prints their writes, "
+                                   "which you must repeat by hand",
                                    start, (uint64_t)d->next_file_zxid)
                        : xasprintf("%s the later log files away", start);
     free(start);
@@ -204,8 +200,8 @@ char *txnlog_advise_on_gap(const struct txnlog_damage *damage)
         return NULL;
     }
     char *advice = advise(damage, &s);
-    char *text = xasprintf("The cause is damage in %s, at offset %" PRId64 ". %s", damage->path,
-                           damage->offset, advice);
+    char *text = xasprintf("Damage in %s, at offset %" PRId64 ", hides earlier txns. %s",
+                           damage->path, damage->offset, advice);
     free(advice);
     return text;
 }

@@ -45,10 +45,13 @@ class Stopped:
         create(conn, sorted(ALL))
         self.server.kill9()
         if snapshot_zxid:
-            whole = self.log.read_bytes()
-            self.log.write_bytes(whole[: self.offset(snapshot_zxid + 1)])
-            tool(bench, "snapshot", self.server.config)
-            self.log.write_bytes(whole)
+            self.take_snapshot(snapshot_zxid)
+
+    def take_snapshot(self, zxid):
+        whole = self.log.read_bytes()
+        self.log.write_bytes(whole[: self.offset(zxid + 1)])
+        tool(self.bench, "snapshot", self.server.config)
+        self.log.write_bytes(whole)
 
     def offset(self, zxid):
         data, at = self.log.read_bytes(), 16
@@ -124,6 +127,40 @@ def test_advised_repair_restores_an_intact_txn(stopped, kind, shell):
     s.damage(kind, 10)
     s.paste("loses no .*? `(.*?)`", s.refusal(), shell)
     assert s.log.read_bytes() == intact
+
+
+@pytest.mark.parametrize("kind", ["length", "sign", "mark"])
+def test_copy_of_a_last_record_with_a_damaged_frame_can_be_read(bench, stopped, kind):
+    bench.expect_log("truncating the log there")
+    s = stopped()
+    s.damage(kind, COUNT)
+    assert s.served() == ALL - {COUNT}
+    assert numbers_in(s.paste("run: (zkserver txnlog dump .*)", s.server.process.log()).stdout) == {COUNT}
+
+
+def test_dump_prints_adjacent_records_with_damaged_frames(bench, stopped):
+    s = stopped()
+    for kind, zxid in [("head", COUNT), ("head", 13), ("mark", 12), ("sign", 11), ("length", 10)]:
+        s.damage(kind, zxid)
+    said = tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout
+    assert numbers_in(said) == ALL
+    assert numbers_in("".join(re.findall("CRC ERROR.*", said))) == {13, COUNT}
+
+
+@pytest.mark.parametrize("kind", ["value", "length", "mark"])
+def test_records_inside_a_value_are_not_taken_for_txns(stopped, kind):
+    """The znode /10 holds a part of another server's log."""
+    s = stopped()
+    foreign = s.log.read_bytes()[s.offset(15) : s.offset(18)]
+    shutil.rmtree(s.files)
+    conn = s.server.start().raw()
+    for number in sorted(ALL):
+        conn.ok(z.CREATE, z.create_body(f"/{number}", foreign if number == 10 else b"value"))
+    s.server.kill9()
+    s.take_snapshot(12)
+    s.damage(kind, 10)
+    s.paste("loses no .*? `(.*--covered=0xa .*?)`", s.refusal())
+    assert s.served() == ALL
 
 
 def test_covered_zxid_needs_a_snapshot(bench, stopped):

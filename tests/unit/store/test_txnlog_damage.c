@@ -17,6 +17,7 @@
 #include "server/store/recovery.h"
 #include "server/store/txnlog_end.h"
 #include "server/store/txnlog_file.h"
+#include "server/store/txnlog_survey.h"
 #include "tests/lib/log_fixture.h"
 
 #define DIR "/d/version-2"
@@ -466,13 +467,51 @@ static void test_covered_last_txn_of_an_epoch_costs_no_later_file(void **state)
     assert_advice(f, 4, "give up every txn after the damage");
 }
 
-/* The write of txn 5 was cut off, and the next epoch may have begun without it. */
-static void test_advice_does_not_complete_the_last_write_of_an_epoch(void **state)
+/* Without its end mark, the write of txn 5 was cut off, and the next epoch may have begun without
+ * it. Other damage shows that the write was once complete. */
+static void test_advice_restores_only_a_complete_last_write_of_an_epoch(void **state)
 {
     struct fake_fs *f = *state;
     fixture_write_log(f, DIR, 1, 5);
     fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
-    assert_advice_on_flip(f, record_at(f, LOG, 5) - 1, "give up every txn after the damage");
+    size_t mark = record_at(f, LOG, 5) - 1;
+    assert_advice_on_flip(f, record_at(f, LOG, 4) + AT_LENGTH + 1, "the record's length");
+    assert_advice_on_flip(f, mark, "the record's end mark");
+    zero(f, LOG, mark, mark + 1);
+    assert_advice(f, 0, "give up every txn after the damage");
+}
+
+static void test_advice_repairs_adjacent_faults_one_by_one(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    const struct {
+        size_t offset;
+        const char *advice;
+    } faults[] = {
+        { 0, "Repair the header" },
+        { TXNLOG_HEADER_BYTES + AT_LENGTH, "the record's length" },
+        { record_at(f, LOG, 1) + AT_LENGTH + 3, "the record's length" },
+        { record_at(f, LOG, 3) - 1, "the record's end mark" },
+        { record_at(f, LOG, 4) - 1, "the record's end mark" },
+        { record_at(f, LOG, 4) + IN_ENTRY, "chop -z 0x4 " },
+    };
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        fixture_flip(f, LOG, faults[i].offset);
+    }
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        assert_advice(f, 0, faults[i].advice);
+        fixture_flip(f, LOG, faults[i].offset);
+    }
+}
+
+static void test_advice_begins_with_the_earlier_of_two_damaged_files(void **state)
+{
+    struct fake_fs *f = *state;
+    write_log_with_zeros(f);
+    fixture_write_log(f, DIR, 41, 45);
+    fixture_flip(f, DIR "/log.29", TXNLOG_HEADER_BYTES + IN_ENTRY);
+    assert_advice(f, 20, "recover --covered=0xb " LOG);
 }
 
 static void test_advice_finds_missing_txns_after_zeros(void **state)
@@ -556,7 +595,7 @@ static void test_record_that_is_being_written_is_no_damage(void **state)
     early_reads = 1;
     assert_int_equal(txnlog_file_open(&fs, LOG, FIXTURE_ENTRY_MAX, &file), 0);
     int64_t offset = (int64_t)record_at(f, LOG, 2);
-    assert_int_equal(txnlog_file_survey(&file, offset, 2, &record, &next), 0);
+    assert_int_equal(txnlog_survey(&file, offset, 2, &record, &next), 0);
     assert_int_equal(early_reads, 0);
     assert_int_equal(record.state, RECORD_OK);
     assert_int_equal(next.offset, 0);
@@ -584,7 +623,9 @@ int main(void)
         T(test_advice_for_a_shortened_file_has_no_chop),
         T(test_advice_restores_a_length_or_an_end_mark),
         T(test_advice_does_not_trust_a_bad_checksum),
-        T(test_advice_does_not_complete_the_last_write_of_an_epoch),
+        T(test_advice_restores_only_a_complete_last_write_of_an_epoch),
+        T(test_advice_repairs_adjacent_faults_one_by_one),
+        T(test_advice_begins_with_the_earlier_of_two_damaged_files),
         T(test_covered_last_txn_of_an_epoch_costs_no_later_file),
         T(test_advice_finds_missing_txns_after_zeros),
         T(test_advice_does_not_revive_a_torn_batch),
