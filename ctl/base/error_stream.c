@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -22,7 +23,9 @@ static bool has_dropped;
 
 void error_stream_limit_waits(int64_t duration_ms)
 {
-    limited_thread = gettid();
+    struct stat st;
+    bool is_file = fstat(STDERR_FILENO, &st) == 0 && S_ISREG(st.st_mode);
+    limited_thread = is_file ? 0 : gettid();
     wait_ms = duration_ms;
 }
 

@@ -15,7 +15,8 @@
 #include <stdint.h>
 
 /* Sets the limit, or removes it if the duration is CTL_NEVER. It applies only to the calling
- * thread, which must not use signals_limit_calls, and child processes do not inherit it. */
+ * thread, which must not use signals_limit_calls, and child processes do not inherit it. A regular
+ * file gets no limit, because a network file system may store a write that was interrupted. */
 void error_stream_limit_waits(int64_t duration_ms);
 
 void error_stream_write(const void *bytes, size_t len);
