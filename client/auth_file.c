@@ -227,7 +227,7 @@ bool auth_file_is_meant(const char *option)
 /* The path may be the login itself, as in auth_file=digest:USER:PASSWORD. */
 static char *describe_open_failure(const char *path, int err)
 {
-    if (err != -ENOENT || !strchr(path, ':') || !auth_file_is_meant(path)) {
+    if (err != -ENOENT || path[strcspn(path, ":/")] != ':') {
         return xasprintf("%s: %s", path, strerror(-err));
     }
     char *shown = redact_value(path);

@@ -307,9 +307,11 @@ def test_mistyped_option_gets_a_suggestion(zkcli):
 
 def test_refusals_repeat_no_password(zkcli):
     login = "digest:bob:hunter2"
-    for words in ["-o", f"auth={login}"], ["-o", login], ["-o", f"auth_file={login}"], [f"--auth={login}"]:
+    for words in ["-o", f"auth={login}"], ["-o", login], ["-o", f"auth_file={login}"], ["-o", "auth_file=bob:hunter2"], [f"--auth={login}"]:
         status, _, err = zkcli(*words, "ls", "/")
         assert status == MISUSED and "auth_file=FILE" in err and "hunter2" not in err, words
+    status, _, err = zkcli("ls", "/", hosts=f"localhost,auth={login}")
+    assert status != OK and "auth=...: expected HOST" in err
     status, _, err = zkcli("ls", f"--auth={login}", "/")
     assert status != OK and "Unrecognized option: --auth=..." in err
     for words in ["addauth", login], [login]:
