@@ -18,8 +18,10 @@
 /* What is at the damaged place, and after it. After a damaged header, `misframed` describes the
  * first record. A file that cannot be read leaves all fields 0. */
 struct survey {
-    bool is_bad; /* the record is complete, but wrong */
+    bool is_bad;  /* the record is complete, but wrong */
+    bool is_last; /* it has a bad checksum, and only zeros follow it */
     struct txnlog_next next;
+    bool is_covered;        /* `txnlog recover --covered` would remove the damage */
     bool reaches_next_file; /* the last valid record directly precedes the next file's first */
     enum misframed_part misframed; /* only if the record's txn continues the log */
     uint32_t entry_len;            /* of a misframed record */
@@ -59,7 +61,12 @@ static struct survey survey(const struct txnlog_damage *d)
         return s;
     }
     if (txnlog_survey(&f, d->offset, d->previous_zxid, &record, &s.next) == 0) {
+        int64_t content_end;
         s.is_bad = record.state == RECORD_BAD;
+        s.is_last = s.is_bad && record.data && txnlog_file_content_end(&f, &content_end) == 0 &&
+                    content_end == record.end;
+        s.is_covered = s.next.offset > 0 && txnlog_is_covered(s.next.zxid, d->snapshot_zxid) &&
+                       txnlog_survey_can_resume(&f, s.next);
         s.reaches_next_file = s.next.offset > 0 && d->next_file_zxid > 0 &&
                               ends_with(&f, s.next.offset, d->next_file_zxid - 1);
         struct txnlog_misframed found =
@@ -100,8 +107,8 @@ static char *advise_reframing(int64_t offset, const struct survey *s, const char
  * next file continues the snapshot. */
 static bool is_whole_file_covered(const struct txnlog_damage *d, const struct survey *s)
 {
-    return s->is_bad && s->next.offset == 0 && d->previous_zxid > 0 &&
-           d->previous_zxid < d->snapshot_zxid && d->next_file_zxid > 0 &&
+    return s->is_last && d->previous_zxid > 0 && d->previous_zxid < d->snapshot_zxid &&
+           d->next_file_zxid > 0 &&
            (d->next_file_zxid <= d->snapshot_zxid ||
             txnlog_is_next_zxid(d->snapshot_zxid, d->next_file_zxid));
 }
@@ -116,7 +123,7 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
                          "conv=notrunc`. " MOVE_FOREIGN,
                          word);
     }
-    if (s->next.offset > 0 && txnlog_is_covered(s->next.zxid, d->snapshot_zxid)) {
+    if (s->is_covered) {
         return xasprintf("The snapshot contains the damaged txns. Remove them from the log, which "
                          "loses no write, with `zkserver txnlog recover --covered=0x%" PRIx64
                          " %s`",
@@ -149,7 +156,9 @@ static char *advise_giving_up(const struct txnlog_damage *d, const struct survey
                          word);
     }
     if (!s->is_bad && s->next.offset == 0) {
-        return xstrdup(IF_NO_COPY GIVE_UP ": move");
+        return xasprintf(IF_NO_COPY "first print what is left of the damaged txn with `zkserver "
+                                    "txnlog dump --skip-damage %s`. Then " GIVE_UP ": move",
+                         word);
     }
     return xasprintf(IF_NO_COPY
                      "first print the file's later valid txns with `zkserver txnlog dump "
@@ -170,8 +179,8 @@ static char *advise_lossy(const struct txnlog_damage *d, const struct survey *s,
     char *start = advise_giving_up(d, s, word);
     char *advice = d->next_file_zxid > 0
                        ? xasprintf("%s the later log files away, beginning with log.%" PRIx64
-                                   ". Keep them: `zkserver txnlog dump` prints their writes, "
-                                   "which you must repeat by hand",
+                                   ". Keep them: `zkserver txnlog dump --skip-damage` prints their "
+                                   "writes, which you must repeat by hand",
                                    start, (uint64_t)d->next_file_zxid)
                        : xasprintf("%s the later log files away", start);
     free(start);

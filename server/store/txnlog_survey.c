@@ -76,8 +76,8 @@ bool txnlog_survey_guess(struct txnlog_file *f, int64_t offset, struct txnlog_ne
     struct txnlog_record found;
     int64_t end = next.offset;
     if ((end == 0 && txnlog_file_content_end(f, &end) != 0) ||
-        !read_as_record(f, offset, end, &found) || found.data[found.len] != TXNLOG_END_MARK ||
-        found.zxid <= 0 || (next.offset > 0 && !txnlog_is_next_zxid(found.zxid, next.zxid))) {
+        !read_as_record(f, offset, end, &found) || found.zxid <= 0 ||
+        (next.offset > 0 && !txnlog_is_next_zxid(found.zxid, next.zxid))) {
         return false;
     }
     *record = found;
@@ -133,4 +133,21 @@ int txnlog_survey(struct txnlog_file *f, int64_t offset, int64_t zxid, struct tx
         *record = (struct txnlog_record){ .state = RECORD_TORN, .reason = "still being written" };
     }
     return 0;
+}
+
+bool txnlog_survey_can_resume(struct txnlog_file *f, struct txnlog_next next)
+{
+    int64_t newest_zxid = 0;
+    for (int64_t offset = next.offset; offset > 0;) {
+        struct txnlog_record record;
+        if (txnlog_survey(f, offset, 0, &record, &next) != 0 ||
+            (next.offset > 0 && next.zxid - 1 <= newest_zxid)) {
+            return false;
+        }
+        if (record.state == RECORD_OK && record.zxid > newest_zxid) {
+            newest_zxid = record.zxid;
+        }
+        offset = record.state == RECORD_OK ? record.end : next.offset;
+    }
+    return true;
 }

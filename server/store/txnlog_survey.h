@@ -22,6 +22,10 @@ struct txnlog_next {
 int txnlog_survey(struct txnlog_file *f, int64_t offset, int64_t zxid, struct txnlog_record *record,
                   struct txnlog_next *next);
 
+/* Returns false if the records from `next` on may be a part of the damaged record's value. They
+ * would then break off, and the log would go on without the gap in the zxids that damage leaves. */
+bool txnlog_survey_can_resume(struct txnlog_file *f, struct txnlog_next next);
+
 enum misframed_part {
     MISFRAMED_NONE,
     MISFRAMED_LENGTH,
@@ -41,7 +45,7 @@ struct txnlog_misframed txnlog_survey_frame(struct txnlog_file *f, int64_t offse
                                             struct txnlog_next next);
 
 /* Returns true if the bytes from offset to `next`, or else to the padding, look like one record
- * with a ruined head. Nothing can verify its entry, so *record is then RECORD_BAD. */
+ * with a ruined frame. *record is then RECORD_BAD, unless the checksum still fits. */
 bool txnlog_survey_guess(struct txnlog_file *f, int64_t offset, struct txnlog_next next,
                          struct txnlog_record *record);
 

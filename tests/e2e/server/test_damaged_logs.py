@@ -140,27 +140,49 @@ def test_copy_of_a_last_record_with_a_damaged_frame_can_be_read(bench, stopped, 
 
 def test_dump_prints_adjacent_records_with_damaged_frames(bench, stopped):
     s = stopped()
-    for kind, zxid in [("head", COUNT), ("head", 13), ("mark", 12), ("sign", 11), ("length", 10)]:
+    for kind, zxid in [("head", COUNT), ("mark", 20), ("length", 20), ("head", 13), ("mark", 12), ("sign", 11), ("length", 10)]:
         s.damage(kind, zxid)
     said = tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout
     assert numbers_in(said) == ALL
     assert numbers_in("".join(re.findall("CRC ERROR.*", said))) == {13, COUNT}
 
 
-@pytest.mark.parametrize("kind", ["value", "length", "mark"])
-def test_records_inside_a_value_are_not_taken_for_txns(stopped, kind):
-    """The znode /10 holds a part of another server's log."""
+def test_dump_prints_the_last_two_records_with_bad_checksums(bench, stopped):
     s = stopped()
-    foreign = s.log.read_bytes()[s.offset(15) : s.offset(18)]
+    for zxid in COUNT - 1, COUNT:
+        s.overwrite(s.offset(zxid), b"\1")
+    assert numbers_in(tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout) == ALL
+
+
+def store_foreign_records(s, first, last):
+    """Starts again with an empty tree, in which /10 holds these records of the previous log. A snapshot covers /10."""
+    foreign = s.log.read_bytes()[s.offset(first) : s.offset(last + 1)]
     shutil.rmtree(s.files)
     conn = s.server.start().raw()
     for number in sorted(ALL):
         conn.ok(z.CREATE, z.create_body(f"/{number}", foreign if number == 10 else b"value"))
     s.server.kill9()
     s.take_snapshot(12)
+
+
+@pytest.mark.parametrize("kind", ["value", "length", "mark"])
+def test_records_inside_a_value_are_not_taken_for_txns(stopped, kind):
+    s = stopped()
+    store_foreign_records(s, 15, 17)
     s.damage(kind, 10)
     s.paste("loses no .*? `(.*--covered=0xa .*?)`", s.refusal())
     assert s.served() == ALL
+
+
+@pytest.mark.parametrize("last", [10, 15])
+def test_covered_repair_is_refused_if_the_next_records_may_be_inside_a_value(bench, stopped, last):
+    s = stopped()
+    store_foreign_records(s, 10, last)
+    s.damage("head", 10)
+    damaged = s.log.read_bytes()
+    assert "loses no" not in s.refusal()
+    assert "no damage can safely be removed" in tool(bench, "txnlog", "recover", "--covered=12", s.log, status=1).stderr
+    assert s.log.read_bytes() == damaged
 
 
 def test_covered_zxid_needs_a_snapshot(bench, stopped):

@@ -465,6 +465,9 @@ static void test_covered_last_txn_of_an_epoch_costs_no_later_file(void **state)
     fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
     assert_advice(f, 5, "Move this file and all earlier log files away, which loses no write");
     assert_advice(f, 4, "give up every txn after the damage");
+    fixture_flip(f, LOG, record_at(f, LOG, 3) + IN_ENTRY);
+    assert_advice(f, 4, "give up every txn after the damage");
+    assert_advice(f, 4, "Keep them: `zkserver txnlog dump --skip-damage` prints their writes");
 }
 
 /* Without its end mark, the write of txn 5 was cut off, and the next epoch may have begun without
@@ -478,7 +481,7 @@ static void test_advice_restores_only_a_complete_last_write_of_an_epoch(void **s
     assert_advice_on_flip(f, record_at(f, LOG, 4) + AT_LENGTH + 1, "the record's length");
     assert_advice_on_flip(f, mark, "the record's end mark");
     zero(f, LOG, mark, mark + 1);
-    assert_advice(f, 0, "give up every txn after the damage");
+    assert_advice(f, 0, "dump --skip-damage " LOG "`. Then give up every txn after the damage");
 }
 
 static void test_advice_repairs_adjacent_faults_one_by_one(void **state)
