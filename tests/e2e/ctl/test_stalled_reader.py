@@ -155,7 +155,8 @@ def test_follower_without_a_group_waits_for_its_reader(bench, mount, zk, log):
 def test_log_file_that_pauses_for_longer_than_the_timeout_stays_exact(bench, ctl, mount, new_mount, tap, zk):
     """A file has no reader, and an interrupted write to it may be stored anyway."""
     mount.write("conf", b"v1\n")
-    log = new_mount("logs", hosts=tap.hosts) / "log"
+    logs = new_mount("logs", hosts=tap.hosts)
+    log = logs / "log"
     redirect = f"import os, sys; os.dup2(os.open('{log}', os.O_CREAT | os.O_WRONLY | os.O_APPEND | os.O_SYNC), 2); os.execv(sys.argv[1], sys.argv[1:])"
     ctl.start("follow", mount / "conf", "--group", mount / "rollout", "--timeout", 2, "--", "sh", "-c", 'cat "$ZKFS_FILE" | tee began >&2',
               prefix=[sys.executable, "-c", redirect])
@@ -164,6 +165,7 @@ def test_log_file_that_pauses_for_longer_than_the_timeout_stays_exact(bench, ctl
         wait_for("the log reports the reload", lambda: zk.exists("/log") and zk.get("/log")[0].count(b"conf: applied\n") == count)
 
     await_applied(1)
+    logs.sync()  # The follower must get the reply to its last write.
     tap.hold()
     mount.write("conf", b"v2\n")
     wait_for("the reload has run", lambda: bench.path("began").read_text() == "v2\n")
