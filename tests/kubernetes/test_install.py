@@ -12,7 +12,7 @@ def test_one_command_installs_it(node):
     node.upgrade("tests.path=/absent")
     for name in ("zk-test", "zkfs-test"):
         assert "/absent" in node.refusal(f"helm test zkfs --filter name={name}")
-    node.sh("helm uninstall zkfs --wait --cascade=foreground")
+    node.sh("helm uninstall zkfs --cascade=foreground; kubectl wait --for=delete statefulset/zk daemonset/zkfs --timeout=5m")
     assert node.sh("findmnt -no FSTYPE /run/zkfs/tree") == "tmpfs"
     node.sh("umount /run/zkfs/tree")
 

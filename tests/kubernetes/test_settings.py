@@ -38,7 +38,8 @@ def test_an_installer_needs_no_more_rights_than_for_the_last_release(node):
 
 
 def test_more_servers_on_the_claim_of_an_earlier_release(node):
-    node.sh("helm uninstall zkfs --wait --cascade=foreground")
+    # With --wait, Helm sometimes fails at once because the StatefulSet "still exists".
+    node.sh("helm uninstall zkfs; kubectl wait --for=delete pod/zk-0 --timeout=5m")
     node.sh(read_guide()["Install"][0].replace("default", node.namespace))
     node.sh("kubectl create secret generic members --from-literal=quorum-{server,learner}-password=secret")
     node.sh(f"helm install zkfs {CHART} --wait {SERVERS} -f -", SECURITY)
