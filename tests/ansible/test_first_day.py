@@ -42,7 +42,7 @@ def test_the_commands_of_the_guide_and_of_the_run_work(deployed):
     assert "web" in deployed.sh(read_block("ssh ci sudo zkcli"))
     publish, zkcli = re.findall(r'"    (zk.*)"', deployed.deploy("--limit", "web1").output)
     assert "web" in deployed.on("ci", zkcli)
-    assert "web2 applied" in deployed.on("ci", f"sed s/good/better/ /mnt/zk/web/nginx.conf >/root/new; {publish.replace('SOURCE', '/root/new')}")
+    assert "web2 applied" in deployed.on("ci", f"sed s/good/better/ /mnt/zk/web/nginx.conf >/tmp/new; {publish.replace('SOURCE', '/tmp/new')}")
 
 
 def test_every_host_passes_the_strict_checks(deployed):
