@@ -184,6 +184,8 @@ def mount_as_user(bench, server, new_mount, mounts, uid):
         os.chown(mount.path, uid, uid)
         mounts.append(mount)
         mount.start().sync()
+        # The mount answers as soon as one worker runs. The main thread polls only after it has started the last one.
+        wait_for("all workers have started", lambda: "poll" in Path(f"/proc/{mount.daemon_pid()}/wchan").read_text())
         return mount
 
     return start
