@@ -15,10 +15,12 @@
  */
 #include "server/store/txnlog_reader.h"
 
-/* Copies what the reader's tail would remove, and logs the warnings. Returns false if a copy could
- * not be made, which must not keep the server from starting. The reader must be at its end. */
-bool txnlog_keep(const struct fsops *fs, const char *dir, const struct txnlog_reader *reader,
-                 size_t entry_bytes_max);
+/* Copies the bytes after the reader's last txn, and logs the warnings. Returns the repair to make,
+ * whose `reason` belongs to the reader. It is the reader's own, except that it also cuts the log at
+ * zeros if more follows them and has been copied. A failed copy never keeps the server from
+ * starting. The reader must be at its end. */
+struct txnlog_tail txnlog_keep(const struct fsops *fs, const char *dir,
+                               const struct txnlog_reader *reader, size_t entry_bytes_max);
 /* Returns true if txnlog_keep would find bytes to copy. Changes no file. */
 bool txnlog_keep_is_needed(const struct fsops *fs, const char *dir,
                            const struct txnlog_reader *reader, size_t entry_bytes_max);

@@ -130,6 +130,7 @@ static void assert_has(const char *text, const char *part)
 /* The newest log file of a random run. */
 struct sample {
     const char *path;
+    int64_t previous_zxid; /* the last one of the file before it */
     uint8_t *bytes; /* owned; the content after the damage */
     size_t len;
     size_t ends[RECORDS_MAX + 1]; /* where the header and each record ended before the damage */
@@ -140,6 +141,7 @@ static struct sample write_sample(struct fake_fs *f, struct prng *random)
 {
     int64_t last = prng_below(random, 2) ? 5 : 0;
     struct sample s = { .path = last ? DIR "/log.6" : LOG,
+                        .previous_zxid = last,
                         .ends = { TXNLOG_HEADER_BYTES },
                         .count = 1 + prng_below(random, RECORDS_MAX) };
     if (last > 0) {
@@ -171,7 +173,7 @@ static void damage_sample(struct sample *s, struct prng *random)
     size_t at = record + prng_below(random, prng_below(random, 2) ? 12 : span);
     size_t end = sector_end(at) < s->len ? sector_end(at) : s->len;
     size_t sector = at - at % SECTOR_BYTES;
-    switch (prng_below(random, 4)) {
+    switch (prng_below(random, 5)) {
     case 0:
         s->bytes[at] ^= (uint8_t)(1U << prng_below(random, 8));
         break;
@@ -180,6 +182,9 @@ static void damage_sample(struct sample *s, struct prng *random)
         break;
     case 2:
         memset(s->bytes + record, 0, end - record);
+        break;
+    case 3:
+        memset(s->bytes + record, 0, TXNLOG_RECORD_HEAD_BYTES);
         break;
     default:
         for (size_t i = sector; i < end; i++) {
@@ -208,10 +213,11 @@ static bool is_part_of_one_record(const struct sample *s, size_t start, size_t e
     return end <= start + TXNLOG_RECORD_HEAD_BYTES;
 }
 
-/* Checks the files after a successful start. Returns true if there is a copy. */
+/* Checks what a successful start has done with the bytes after the last txn that it recovered.
+ * Returns true if there is a copy. */
 static bool check_kept(struct fake_fs *f, const struct sample *s, const struct start *got)
 {
-    size_t start = fake_fs_has(f, s->path) ? fixture_size(f, s->path) : TXNLOG_HEADER_BYTES;
+    size_t start = s->ends[got->zxid > s->previous_zxid ? got->zxid - s->previous_zxid : 0];
     size_t end = s->len;
     while (end > start && s->bytes[end - 1] == 0) {
         end--;
@@ -282,6 +288,28 @@ static void write_log_with_zeros(struct fake_fs *f)
     fixture_write_log(f, DIR, 1, 40);
     size_t at = record_at(f, LOG, 6);
     zero(f, LOG, at, sector_end(at));
+}
+
+static void test_last_record_with_a_zeroed_head_is_kept(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    size_t at = record_at(f, LOG, 8);
+    zero(f, LOG, at, at + TXNLOG_RECORD_HEAD_BYTES);
+    assert_has(start(f).warnings, "after zxid 0x8; truncating the log there");
+    assert_int_equal(find_copies(f).count, 1);
+    assert_string_equal(start(f).warnings, "");
+}
+
+static void test_zeros_before_a_file_without_a_whole_record_are_noticed(void **state)
+{
+    struct fake_fs *f = *state;
+    write_log_with_zeros(f);
+    fixture_write_log(f, DIR, 41, 41);
+    fixture_cut(f, DIR "/log.29", TXNLOG_HEADER_BYTES + IN_ENTRY);
+    assert_has(start(f).warnings, "after zxid 0x6, and valid txns follow the damage");
+    assert_int_equal(find_copies(f).count, 1);
+    assert_string_equal(start(f).warnings, "");
 }
 
 static void test_repeated_start_makes_no_second_copy(void **state)
@@ -616,6 +644,8 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_damage_is_refused_or_kept),
+        T(test_last_record_with_a_zeroed_head_is_kept),
+        T(test_zeros_before_a_file_without_a_whole_record_are_noticed),
         T(test_repeated_start_makes_no_second_copy),
         cmocka_unit_test(test_power_failure_at_any_step_keeps_the_bytes),
         T(test_copy_takes_at_most_a_tenth_of_the_free_space),
