@@ -11,12 +11,11 @@
 #include "common/xalloc.h"
 #include "server/commands/new_file.h"
 
-char *log_replace_aside_path(const char *path, const char *word, int64_t zxid)
+char *log_replace_aside_path(const char *path, int64_t zxid)
 {
     const char *slash = strrchr(path, '/');
     const char *name = slash ? slash + 1 : path;
-    char *stem =
-        xasprintf("%.*sdamaged-%s-%" PRIx64, (int)(name - path), path, word, (uint64_t)zxid);
+    char *stem = xasprintf("%.*sdamaged-after-%" PRIx64, (int)(name - path), path, (uint64_t)zxid);
     char *aside = xasprintf("%s.%s", stem, name);
     for (int number = 2; access(aside, F_OK) == 0; number++) {
         free(aside);

@@ -6,10 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns an unused path beside the log at `path`, such as damaged-after-4.log.1 for the word
- * "after" and the zxid 4. Unlike a name that begins with "log.", no server reads it. The caller
- * frees the result. */
-char *log_replace_aside_path(const char *path, const char *word, int64_t zxid);
+/* Returns an unused path beside the log at `path`, such as damaged-after-4.log.1 for the zxid 4.
+ * Unlike a name that begins with "log.", no server reads it. The caller frees the result. */
+char *log_replace_aside_path(const char *path, int64_t zxid);
 
 /* Gives the log at `path` the second name kept_path, and renames new_path to `path`, so that `path`
  * always leads to one of the two files. Fails if a zkserver runs on the directory. After a failure,

@@ -6,7 +6,6 @@
 
 #include "common/shell_quote.h"
 #include "common/xalloc.h"
-#include "server/core/zxid.h"
 #include "server/store/txnlog.h"
 #include "server/store/txnlog_survey.h"
 
@@ -15,17 +14,68 @@
 #define GIVE_UP "give up every txn after the damage"
 #define MOVE_FOREIGN "Move the file away only if this server did not write it"
 
+/* The valid records from some place in a file to its end. */
+struct rest {
+    int64_t needed; /* the number of their txns that the snapshot and the earlier records lack */
+    int64_t newest_zxid;
+    bool ends_file; /* there is such a record, and only zeros follow the last one */
+};
+
 /* What is at the damaged place, and after it. After a damaged header, `misframed` describes the
  * first record. A file that cannot be read leaves all fields 0. */
 struct survey {
     bool is_bad;  /* the record is complete, but wrong */
     bool is_last; /* it has a bad checksum, and only zeros follow it */
     struct txnlog_next next;
-    bool is_covered;        /* `txnlog recover --covered` would remove the damage */
+    struct rest rest;       /* from `next` on */
     bool reaches_next_file; /* the last valid record directly precedes the next file's first */
     enum misframed_part misframed; /* only if the record's txn continues the log */
     uint32_t entry_len;            /* of a misframed record */
 };
+
+static int64_t next_file_zxid(const struct txnlog_damage *d)
+{
+    return d->later_count > 0 ? d->later_files[0].zxid : 0;
+}
+
+/* Reads on from offset, past any damage. Txns from end_zxid on are not counted, because the next
+ * file repeats them. */
+static struct rest read_rest(const struct txnlog_damage *d, struct txnlog_file *f, int64_t offset,
+                             int64_t end_zxid)
+{
+    struct rest rest = { 0 };
+    int64_t last_end = -1;
+    int64_t content_end;
+    struct txnlog_record record;
+    struct txnlog_next next;
+    while (offset > 0 && txnlog_survey(f, offset, d->previous_zxid, &record, &next) == 0) {
+        if (record.state == RECORD_OK) {
+            rest.newest_zxid = record.zxid > rest.newest_zxid ? record.zxid : rest.newest_zxid;
+            rest.needed += record.zxid > d->snapshot_zxid && record.zxid > d->previous_zxid &&
+                           (end_zxid == 0 || record.zxid < end_zxid);
+            last_end = record.end;
+        }
+        offset = record.state == RECORD_OK ? record.end : next.offset;
+    }
+    rest.ends_file = txnlog_file_content_end(f, &content_end) == 0 && content_end == last_end;
+    return rest;
+}
+
+static int64_t count_in_later_files(const struct txnlog_damage *d)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < d->later_count; i++) {
+        struct txnlog_file f;
+        char *path = fs_join(d->dir, d->later_files[i].name);
+        if (txnlog_file_open(d->fs, path, d->entry_bytes_max, &f) == 0) {
+            int64_t end_zxid = i + 1 < d->later_count ? d->later_files[i + 1].zxid : 0;
+            count += read_rest(d, &f, TXNLOG_HEADER_BYTES, end_zxid).needed;
+            txnlog_file_close(&f);
+        }
+        free(path);
+    }
+    return count;
+}
 
 static bool ends_with(struct txnlog_file *f, int64_t start, int64_t zxid)
 {
@@ -40,7 +90,7 @@ static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next
                           const struct txnlog_misframed *m)
 {
     int64_t zxid = m->record.zxid;
-    if (zxid <= d->previous_zxid || (d->next_file_zxid > 0 && zxid >= d->next_file_zxid)) {
+    if (zxid <= d->previous_zxid || (next_file_zxid(d) > 0 && zxid >= next_file_zxid(d))) {
         return false;
     }
     bool follows = d->previous_zxid == 0 || txnlog_is_next_zxid(d->previous_zxid, zxid) ||
@@ -49,7 +99,7 @@ static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next
         return follows;
     }
     return next.offset > 0 ? txnlog_is_next_zxid(zxid, next.zxid)
-                           : d->next_file_zxid == 0 || d->next_file_zxid - 1 == zxid;
+                           : next_file_zxid(d) == 0 || next_file_zxid(d) - 1 == zxid;
 }
 
 static struct survey survey(const struct txnlog_damage *d)
@@ -65,10 +115,9 @@ static struct survey survey(const struct txnlog_damage *d)
         s.is_bad = record.state == RECORD_BAD;
         s.is_last = s.is_bad && record.data && txnlog_file_content_end(&f, &content_end) == 0 &&
                     content_end == record.end;
-        s.is_covered = s.next.offset > 0 && txnlog_is_covered(s.next.zxid, d->snapshot_zxid) &&
-                       txnlog_survey_can_resume(&f, s.next);
-        s.reaches_next_file = s.next.offset > 0 && d->next_file_zxid > 0 &&
-                              ends_with(&f, s.next.offset, d->next_file_zxid - 1);
+        s.rest = read_rest(d, &f, s.next.offset, next_file_zxid(d));
+        s.reaches_next_file = s.next.offset > 0 && next_file_zxid(d) > 0 &&
+                              ends_with(&f, s.next.offset, next_file_zxid(d) - 1);
         struct txnlog_misframed found =
             txnlog_survey_frame(&f, d->offset > 0 ? d->offset : TXNLOG_HEADER_BYTES, s.next);
         if (found.part != MISFRAMED_NONE && continues_log(d, s.next, &found)) {
@@ -78,11 +127,6 @@ static struct survey survey(const struct txnlog_damage *d)
     }
     txnlog_file_close(&f);
     return s;
-}
-
-bool txnlog_is_covered(int64_t next_zxid, int64_t covered_zxid)
-{
-    return next_zxid - 1 <= covered_zxid && zxid_counter(next_zxid) != 1;
 }
 
 /* The count keeps a miscopied command from overwriting the txn itself. */
@@ -103,14 +147,16 @@ static char *advise_reframing(int64_t offset, const struct survey *s, const char
     return advice;
 }
 
-/* Returns true if the damaged record is the file's last, the snapshot contains its txn, and the
- * next file continues the snapshot. */
+/* Returns true if the snapshot contains the file's last txn, and any next file continues the
+ * snapshot. If the last record is the damaged one, only its predecessor tells its zxid. */
 static bool is_whole_file_covered(const struct txnlog_damage *d, const struct survey *s)
 {
-    return s->is_last && d->previous_zxid > 0 && d->previous_zxid < d->snapshot_zxid &&
-           d->next_file_zxid > 0 &&
-           (d->next_file_zxid <= d->snapshot_zxid ||
-            txnlog_is_next_zxid(d->snapshot_zxid, d->next_file_zxid));
+    int64_t next_zxid = next_file_zxid(d);
+    if (next_zxid > d->snapshot_zxid && !txnlog_is_next_zxid(d->snapshot_zxid, next_zxid)) {
+        return false;
+    }
+    return s->is_last ? next_zxid > 0 && d->previous_zxid > 0 && d->previous_zxid < d->snapshot_zxid
+                      : s->rest.ends_file && s->rest.newest_zxid <= d->snapshot_zxid;
 }
 
 /* Returns NULL if every repair loses txns. `word` is the file's path, quoted for the shell. */
@@ -123,16 +169,10 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
                          "conv=notrunc`. " MOVE_FOREIGN,
                          word);
     }
-    if (s->is_covered) {
-        return xasprintf("The snapshot contains the damaged txns. Remove them from the log, which "
-                         "loses no write, with `zkserver txnlog recover --covered=0x%" PRIx64
-                         " %s`",
-                         (uint64_t)s->next.zxid - 1, word);
-    }
     if (s->misframed != MISFRAMED_NONE) {
         return advise_reframing(d->offset, s, word);
     }
-    if (d->offset > 0 && s->is_bad && d->next_file_zxid == d->previous_zxid + 1) {
+    if (d->offset > 0 && s->is_bad && next_file_zxid(d) == d->previous_zxid + 1) {
         return xasprintf("The next log file begins with the next txn. Keep that file, and cut off "
                          "the damage, which loses no write, with `zkserver txnlog chop -z "
                          "0x%" PRIx64 " %s`",
@@ -140,8 +180,8 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
     }
     if (is_whole_file_covered(d, s)) {
         /* An earlier file that stayed would hide the gap from a leader, if an epoch follows it. */
-        return xstrdup("The snapshot contains the damaged txn, which is the file's last. Move this "
-                       "file and all earlier log files away, which loses no write");
+        return xstrdup("The snapshot contains every txn of this file. Move this file and all "
+                       "earlier log files away, which loses no write");
     }
     return NULL;
 }
@@ -171,19 +211,31 @@ static char *advise_giving_up(const struct txnlog_damage *d, const struct survey
                      (uint64_t)d->previous_zxid, word);
 }
 
+/* Returns a sentence that says what giving up costs, or an empty string if that is only damage. */
+static char *describe_loss(const struct txnlog_damage *d, const struct survey *s)
+{
+    int64_t count = s->rest.needed + count_in_later_files(d);
+    return count == 0 ? xstrdup("")
+                      : xasprintf("Ending the log at the damage would give up %" PRId64
+                                  " valid txn%s that the snapshot lacks. ",
+                                  count, count == 1 ? "" : "s");
+}
+
 static char *advise_lossy(const struct txnlog_damage *d, const struct survey *s, const char *word)
 {
     if (d->offset == 0 && s->next.offset == 0) {
         return xstrdup(PUT_BACK MOVE_FOREIGN ", or if you give up its txns");
     }
+    char *loss = describe_loss(d, s);
     char *start = advise_giving_up(d, s, word);
-    char *advice = d->next_file_zxid > 0
-                       ? xasprintf("%s the later log files away, beginning with log.%" PRIx64
-                                   ". Keep them: `zkserver txnlog dump --skip-damage` prints their "
-                                   "writes, which you must repeat by hand",
-                                   start, (uint64_t)d->next_file_zxid)
-                       : xasprintf("%s the later log files away", start);
+    char *advice = d->later_count > 0
+                       ? xasprintf("%s%s the later log files away, beginning with %s. Keep them: "
+                                   "`zkserver txnlog dump --skip-damage` prints their writes, "
+                                   "which you must repeat by hand",
+                                   loss, start, d->later_files[0].name)
+                       : xasprintf("%s%s the later log files away", loss, start);
     free(start);
+    free(loss);
     return advice;
 }
 

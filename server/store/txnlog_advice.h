@@ -6,25 +6,28 @@
  * Chooses the repair to advise for a damaged log file. The first of these that applies wins:
  *
  *      only the header is damaged              write the magic number again    loses nothing
- *      the snapshot has the damaged txns       txnlog recover --covered        loses nothing
  *      only a length or end mark is damaged    write it again                  loses nothing
  *      the next file begins where this ends    txnlog chop                     loses nothing
  *      a snapshot has the file's last txn      move files away                 loses nothing
  *      otherwise                               txnlog chop, or move files away
  *
- * A repair deals with one damaged place, and the next start judges the log again. These functions
- * only read files.
+ * A repair deals with one damaged place, and the next start judges the log again. No repair removes
+ * damage from the middle of a file, even if the snapshot covers it, because a znode's value can
+ * contain records that would be taken for the next txns. These functions only read files.
  */
 #include "server/store/txnlog_file.h"
+#include "server/store/version_dir.h"
 
 struct txnlog_damage {
     const struct fsops *fs;
+    const char *dir;
     const char *path;
     size_t entry_bytes_max;
-    int64_t offset;         /* of the record that cannot be read, or 0 for the file's header */
-    int64_t previous_zxid;  /* of the last valid record before the damage, or 0 */
-    int64_t snapshot_zxid;  /* the server does not need the txns up to this zxid */
-    int64_t next_file_zxid; /* the first zxid of the next log file, or 0 if there is none */
+    int64_t offset;        /* of the record that cannot be read, or 0 for the file's header */
+    int64_t previous_zxid; /* of the last valid record before the damage, or 0 */
+    int64_t snapshot_zxid; /* the server does not need the txns up to this zxid */
+    const struct version_file *later_files; /* the logs after this one, oldest first */
+    size_t later_count;
 };
 
 /* Returns the advice in whole sentences. The caller frees it. */
@@ -34,10 +37,5 @@ char *txnlog_advise(const struct txnlog_damage *damage);
  * it and the next file. Returns NULL unless valid txns after the offset lead up to that file. Any
  * other txns there are the remains of a torn write, and a repair must not bring them back. */
 char *txnlog_advise_on_gap(const struct txnlog_damage *damage);
-
-/* Returns true if damaged txns may be removed from a log that continues at next_zxid, given a
- * snapshot of covered_zxid. A gap before the first txn of an epoch is never allowed, because the
- * zxids would not reveal it to a server that lacks that snapshot (S8). */
-bool txnlog_is_covered(int64_t next_zxid, int64_t covered_zxid);
 
 #endif

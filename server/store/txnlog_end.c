@@ -89,7 +89,7 @@ char *txnlog_end_find_obstacle(const struct fsops *fs, const char *dir, size_t e
     int rc;
     do {
         rc = txnlog_reader_next(reader, &entry);
-    } while (rc == 1 ? entry.zxid < zxid : rc < 0 && txnlog_reader_skip_covered(reader));
+    } while (rc == 1 && entry.zxid < zxid);
     char *error = rc == -EBADMSG || rc == -ENODATA ? xstrdup(txnlog_reader_error(reader)) : NULL;
     txnlog_reader_close(reader);
     return error;

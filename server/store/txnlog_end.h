@@ -31,8 +31,8 @@ bool txnlog_end_hides_txns(const struct fsops *fs, const char *dir, size_t entry
                            struct txnlog_end end, int64_t zxid);
 
 /* Reads the log from snapshot_zxid up to zxid once, as recovery would. Returns the error if txns on
- * the way are damaged or missing, and NULL otherwise, even if a file cannot be read. Damage that
- * the snapshot covers does not count. The caller frees the text. */
+ * the way are damaged or missing, and NULL otherwise, even if a file cannot be read. The caller
+ * frees the text. */
 char *txnlog_end_find_obstacle(const struct fsops *fs, const char *dir, size_t entry_bytes_max,
                                int64_t snapshot_zxid, int64_t zxid);
 

@@ -134,20 +134,3 @@ int txnlog_survey(struct txnlog_file *f, int64_t offset, int64_t zxid, struct tx
     }
     return 0;
 }
-
-bool txnlog_survey_can_resume(struct txnlog_file *f, struct txnlog_next next)
-{
-    int64_t newest_zxid = 0;
-    for (int64_t offset = next.offset; offset > 0;) {
-        struct txnlog_record record;
-        if (txnlog_survey(f, offset, 0, &record, &next) != 0 ||
-            (next.offset > 0 && next.zxid - 1 <= newest_zxid)) {
-            return false;
-        }
-        if (record.state == RECORD_OK && record.zxid > newest_zxid) {
-            newest_zxid = record.zxid;
-        }
-        offset = record.state == RECORD_OK ? record.end : next.offset;
-    }
-    return true;
-}

@@ -22,10 +22,6 @@ struct txnlog_next {
 int txnlog_survey(struct txnlog_file *f, int64_t offset, int64_t zxid, struct txnlog_record *record,
                   struct txnlog_next *next);
 
-/* Returns false if the records from `next` on may be a part of the damaged record's value. They
- * would then break off, and the log would go on without the gap in the zxids that damage leaves. */
-bool txnlog_survey_can_resume(struct txnlog_file *f, struct txnlog_next next);
-
 enum misframed_part {
     MISFRAMED_NONE,
     MISFRAMED_LENGTH,

@@ -111,12 +111,19 @@ def test_truncated_txns_can_be_read_from_the_copy(bench, stopped):
     assert numbers_in(s.paste("run: (zkserver txnlog dump .*)", s.server.process.log()).stdout) >= set(range(22, COUNT + 1))
 
 
-@pytest.mark.parametrize("kind", ["header", "value", "head"])
-def test_advised_repair_loses_nothing(stopped, kind):
+def test_advised_repair_of_a_header_loses_nothing(stopped):
     s = stopped(20)
-    s.damage(kind, 10)
-    s.log.with_name("log.1.fixed").touch()
+    s.damage("header", 1)
     s.paste("loses no .*? `(.*?)`", s.refusal())
+    assert s.served() == ALL
+
+
+@pytest.mark.parametrize("kind", ["value", "head"])
+def test_log_that_a_snapshot_contains_can_be_moved_away(stopped, kind):
+    s = stopped(COUNT)
+    s.damage(kind, 10)
+    assert "Move this file and all earlier log files away, which loses no write" in s.refusal()
+    s.log.unlink()
     assert s.served() == ALL
 
 
@@ -129,7 +136,7 @@ def test_advised_repair_restores_an_intact_txn(stopped, kind, shell):
     assert s.log.read_bytes() == intact
 
 
-@pytest.mark.parametrize("kind", ["length", "sign", "mark"])
+@pytest.mark.parametrize("kind", ["length", "sign", "mark", "head"])
 def test_copy_of_a_last_record_with_a_damaged_frame_can_be_read(bench, stopped, kind):
     bench.expect_log("truncating the log there")
     s = stopped()
@@ -154,58 +161,27 @@ def test_dump_prints_the_last_two_records_with_bad_checksums(bench, stopped):
     assert numbers_in(tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout) == ALL
 
 
-def store_foreign_records(s, first, last):
-    """Starts again with an empty tree, in which /10 holds these records of the previous log. A snapshot covers /10."""
-    foreign = s.log.read_bytes()[s.offset(first) : s.offset(last + 1)]
+@pytest.mark.parametrize("kind", ["value", "length", "mark"])
+def test_records_inside_a_value_are_not_taken_for_txns(bench, stopped, kind):
+    s = stopped()
+    foreign = s.log.read_bytes()[s.offset(15) : s.offset(18)]
     shutil.rmtree(s.files)
     conn = s.server.start().raw()
     for number in sorted(ALL):
         conn.ok(z.CREATE, z.create_body(f"/{number}", foreign if number == 10 else b"value"))
     s.server.kill9()
-    s.take_snapshot(12)
-
-
-@pytest.mark.parametrize("kind", ["value", "length", "mark"])
-def test_records_inside_a_value_are_not_taken_for_txns(stopped, kind):
-    s = stopped()
-    store_foreign_records(s, 15, 17)
     s.damage(kind, 10)
-    s.paste("loses no .*? `(.*--covered=0xa .*?)`", s.refusal())
-    assert s.served() == ALL
+    said = tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout
+    zxids = [int(zxid, 16) for zxid in re.findall(r"zxid 0x(\w+) create /", said)]
+    assert zxids == sorted(zxids) and set(zxids) == ALL
 
 
-@pytest.mark.parametrize("last", [10, 15])
-def test_covered_repair_is_refused_if_the_next_records_may_be_inside_a_value(bench, stopped, last):
-    s = stopped()
-    store_foreign_records(s, 10, last)
-    s.damage("head", 10)
-    damaged = s.log.read_bytes()
-    assert "loses no" not in s.refusal()
-    assert "no damage can safely be removed" in tool(bench, "txnlog", "recover", "--covered=12", s.log, status=1).stderr
-    assert s.log.read_bytes() == damaged
-
-
-def test_covered_zxid_needs_a_snapshot(bench, stopped):
-    s = stopped(9)
+def test_refusal_counts_the_txns_that_a_chop_gives_up(stopped):
+    s = stopped(20)
     s.damage("value", 10)
-    damaged = s.log.read_bytes()
-    assert "no damage can safely be removed" in tool(bench, "txnlog", "recover", "--covered=9", s.log, status=1).stderr
-    assert "no snapshot in its directory" in tool(bench, "txnlog", "recover", "--covered=10", s.log, status=1).stderr
-    assert s.log.read_bytes() == damaged
-
-
-def test_wrong_covered_zxid_does_not_let_the_server_start(bench, stopped):
-    """The command sees no snapshots beside this log, as in a dataLogDir."""
-    s = stopped(5)
-    s.damage("value", 10)
-    damaged = s.log.read_bytes()
-    apart = s.server.data / "apart"
-    apart.mkdir()
-    log = s.log.rename(apart / "log.1")
-    assert "put the damaged file back" in tool(bench, "txnlog", "recover", "--covered=10", log).stderr
-    log.rename(s.log)
-    assert "the txns after 0x9 are missing" in s.refusal()
-    assert (apart / "damaged-until-a.log.1").read_bytes() == damaged
+    assert "would give up 20 valid txns that the snapshot lacks" in s.refusal()
+    chop_as_advised(s)
+    assert s.served() == set(range(2, 21))
 
 
 def test_recovery_makes_no_copy_beyond_the_file_size_limit(bench, stopped):
@@ -259,7 +235,7 @@ def test_chop_beyond_the_end_cuts_off_trailing_garbage(bench, stopped):
 def test_apache_starts_on_repaired_files(stopped, new_server):
     s = stopped(20)
     s.damage("value", 30)
-    s.damage("value", 10)
+    s.damage("mark", 10)
     s.paste("loses no .*? `(.*?)`", s.refusal())
     chop_as_advised(s)
     assert s.served(new_server("apache", "apache", data=s.server.data)) == set(range(2, 30))
@@ -292,8 +268,8 @@ def test_last_zxid_warns_of_an_older_log_that_recovery_needs(bench, stopped, kin
         assert done.stdout == f"{COUNT:#x}\n"
         return done.stderr
 
-    assert warning() == warning(20, 10) == ""
-    assert all("would not reach this zxid" in warning(*zxids) for zxids in ([21], [29], [25, 10]))
+    assert warning() == ""
+    assert all("would not reach this zxid" in warning(*zxids) for zxids in ([10], [21], [29]))
     os.truncate(s.files / "snapshot.14", 100)
     assert warning() == ""
     assert "would not reach this zxid" in warning(10)

@@ -394,16 +394,33 @@ static void test_advice_for_a_header(void **state)
     assert_advice(f, 0, "`printf ZKLG");
     fixture_flip(f, LOG, TXNLOG_HEADER_BYTES + IN_ENTRY);
     assert_advice(f, 0, "move this file and the later log files away");
-    assert_advice(f, 1, "recover --covered=0x1 " LOG "`");
+    assert_advice(f, 1, "would give up 8 valid txns that the snapshot lacks");
+    assert_advice(f, 9, "Move this file and all earlier log files away, which loses no write");
 }
 
-static void test_advice_uses_a_snapshot_only_if_it_has_the_damaged_txn(void **state)
+static void test_advice_counts_the_txns_that_a_chop_gives_up(void **state)
 {
     struct fake_fs *f = *state;
     fixture_write_log(f, DIR, 1, 9);
     fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
     assert_advice(f, 4, "chop -z 0x4 " LOG ", and move the later log files away");
-    assert_advice(f, 5, "recover --covered=0x5 " LOG "`");
+    assert_advice(f, 0, "would give up 4 valid txns that");
+    assert_advice(f, 8, "would give up 1 valid txn that");
+    fixture_flip(f, LOG, record_at(f, LOG, 6) + IN_ENTRY);
+    fixture_write_log(f, DIR, 9, 12); /* repeats txn 9 */
+    fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
+    assert_advice(f, 0, "would give up 8 valid txns that");
+}
+
+static void test_advice_uses_a_snapshot_only_if_it_has_the_whole_file(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 9);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 9, "Move this file and all earlier log files away, which loses no write");
+    assert_advice(f, 8, "chop -z 0x4 ");
+    fixture_flip(f, LOG, record_at(f, LOG, 8) + IN_ENTRY);
+    assert_advice(f, 8, "chop -z 0x4 ");
 }
 
 static void test_S8_advice_leaves_no_gap_before_an_epoch(void **state)
@@ -542,7 +559,7 @@ static void test_advice_begins_with_the_earlier_of_two_damaged_files(void **stat
     write_log_with_zeros(f);
     fixture_write_log(f, DIR, 41, 45);
     fixture_flip(f, DIR "/log.29", TXNLOG_HEADER_BYTES + IN_ENTRY);
-    assert_advice(f, 20, "recover --covered=0xb " LOG);
+    assert_advice(f, 20, "chop -z 0x6 " LOG);
 }
 
 static void test_advice_finds_missing_txns_after_zeros(void **state)
@@ -551,7 +568,7 @@ static void test_advice_finds_missing_txns_after_zeros(void **state)
     write_log_with_zeros(f);
     fixture_write_log(f, DIR, 41, 45);
     assert_advice(f, 0, "chop -z 0x6 " LOG);
-    assert_advice(f, 20, "recover --covered=0xb " LOG);
+    assert_advice(f, 20, "would give up 25 valid txns");
 }
 
 /* The txns after the zeros were never acknowledged, and log.7, which replaced them, is missing. */
@@ -650,7 +667,8 @@ int main(void)
         cmocka_unit_test(test_power_failure_at_any_step_keeps_the_bytes),
         T(test_copy_takes_at_most_a_tenth_of_the_free_space),
         T(test_advice_for_a_header),
-        T(test_advice_uses_a_snapshot_only_if_it_has_the_damaged_txn),
+        T(test_advice_counts_the_txns_that_a_chop_gives_up),
+        T(test_advice_uses_a_snapshot_only_if_it_has_the_whole_file),
         T(test_S8_advice_leaves_no_gap_before_an_epoch),
         T(test_advice_keeps_a_next_file_that_has_the_next_txn),
         T(test_advice_for_a_shortened_file_has_no_chop),
