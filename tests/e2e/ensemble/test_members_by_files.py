@@ -125,8 +125,12 @@ def test_a_member_is_replaced_by_a_new_one(bench, at_work, kinds, gone, order):
     writer, in_c = at_work(ensemble, ensemble.servers[:3])
     ensemble.start_some((4,), members)
     ensemble.roll(order, members)
+    replaced = ensemble.servers[gone - 1]
+    # A restart can cause an election. If Apache's server wins it, the list in its own file stays in force.
+    if replaced.kind == APACHE and ensemble.leader() is replaced:
+        replaced.kill9()
     everybody_has(ensemble, members, ours(ensemble))
-    ensemble.servers[gone - 1].kill9()
+    replaced.kill9()
     ensemble.leader().kill9()
     all_is_there(ensemble, writer, in_c)
     ensemble.close()
