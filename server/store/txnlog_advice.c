@@ -33,11 +33,6 @@ struct survey {
     uint32_t entry_len;            /* of a misframed record */
 };
 
-static int64_t next_file_zxid(const struct txnlog_damage *d)
-{
-    return d->later_count > 0 ? d->later_files[0].zxid : 0;
-}
-
 /* Reads on from offset, past any damage. Txns from end_zxid on are not counted, because the next
  * file repeats them. */
 static struct rest read_rest(const struct txnlog_damage *d, struct txnlog_file *f, int64_t offset,
@@ -90,7 +85,7 @@ static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next
                           const struct txnlog_misframed *m)
 {
     int64_t zxid = m->record.zxid;
-    if (zxid <= d->previous_zxid || (next_file_zxid(d) > 0 && zxid >= next_file_zxid(d))) {
+    if (zxid <= d->previous_zxid || (d->next_file_zxid > 0 && zxid >= d->next_file_zxid)) {
         return false;
     }
     bool follows = d->previous_zxid == 0 || txnlog_is_next_zxid(d->previous_zxid, zxid) ||
@@ -99,7 +94,7 @@ static bool continues_log(const struct txnlog_damage *d, struct txnlog_next next
         return follows;
     }
     return next.offset > 0 ? txnlog_is_next_zxid(zxid, next.zxid)
-                           : next_file_zxid(d) == 0 || next_file_zxid(d) - 1 == zxid;
+                           : d->next_file_zxid == 0 || d->next_file_zxid - 1 == zxid;
 }
 
 static struct survey survey(const struct txnlog_damage *d)
@@ -115,9 +110,9 @@ static struct survey survey(const struct txnlog_damage *d)
         s.is_bad = record.state == RECORD_BAD;
         s.is_last = s.is_bad && record.data && txnlog_file_content_end(&f, &content_end) == 0 &&
                     content_end == record.end;
-        s.rest = read_rest(d, &f, s.next.offset, next_file_zxid(d));
-        s.reaches_next_file = s.next.offset > 0 && next_file_zxid(d) > 0 &&
-                              ends_with(&f, s.next.offset, next_file_zxid(d) - 1);
+        s.rest = read_rest(d, &f, s.next.offset, d->next_file_zxid);
+        s.reaches_next_file = s.next.offset > 0 && d->next_file_zxid > 0 &&
+                              ends_with(&f, s.next.offset, d->next_file_zxid - 1);
         struct txnlog_misframed found =
             txnlog_survey_frame(&f, d->offset > 0 ? d->offset : TXNLOG_HEADER_BYTES, s.next);
         if (found.part != MISFRAMED_NONE && continues_log(d, s.next, &found)) {
@@ -151,7 +146,7 @@ static char *advise_reframing(int64_t offset, const struct survey *s, const char
  * snapshot. If the last record is the damaged one, only its predecessor tells its zxid. */
 static bool is_whole_file_covered(const struct txnlog_damage *d, const struct survey *s)
 {
-    int64_t next_zxid = next_file_zxid(d);
+    int64_t next_zxid = d->next_file_zxid;
     if (next_zxid > d->snapshot_zxid && !txnlog_is_next_zxid(d->snapshot_zxid, next_zxid)) {
         return false;
     }
@@ -172,7 +167,7 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
     if (s->misframed != MISFRAMED_NONE) {
         return advise_reframing(d->offset, s, word);
     }
-    if (d->offset > 0 && s->is_bad && next_file_zxid(d) == d->previous_zxid + 1) {
+    if (d->offset > 0 && s->is_bad && d->next_file_zxid == d->previous_zxid + 1) {
         return xasprintf("The next log file begins with the next txn. Keep that file, and cut off "
                          "the damage, which loses no write, with `zkserver txnlog chop -z "
                          "0x%" PRIx64 " %s`",
@@ -180,8 +175,8 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
     }
     if (is_whole_file_covered(d, s)) {
         /* An earlier file that stayed would hide the gap from a leader, if an epoch follows it. */
-        return xstrdup("The snapshot contains every txn of this file. Move this file and all "
-                       "earlier log files away, which loses no write");
+        return xstrdup("The snapshot contains every txn that is left in this file. Move this "
+                       "file and all earlier log files away, which loses no write");
     }
     return NULL;
 }

@@ -23,10 +23,11 @@ struct txnlog_damage {
     const char *dir;
     const char *path;
     size_t entry_bytes_max;
-    int64_t offset;        /* of the record that cannot be read, or 0 for the file's header */
-    int64_t previous_zxid; /* of the last valid record before the damage, or 0 */
-    int64_t snapshot_zxid; /* the server does not need the txns up to this zxid */
-    const struct version_file *later_files; /* the logs after this one, oldest first */
+    int64_t offset;         /* of the record that cannot be read, or 0 for the file's header */
+    int64_t previous_zxid;  /* of the last valid record before the damage, or 0 */
+    int64_t snapshot_zxid;  /* the server does not need the txns up to this zxid */
+    int64_t next_file_zxid; /* the first zxid of the next log that the server would read, or 0 */
+    const struct version_file *later_files; /* all logs after this one, oldest first */
     size_t later_count;
 };
 

@@ -13,7 +13,7 @@ static int read_once(const struct fsops *fs, const char *dir, size_t entry_bytes
 {
     struct txnlog_reader *reader;
     struct txnlog_entry entry;
-    int rc = txnlog_reader_open(fs, dir, INT64_MAX - 1, entry_bytes_max, &reader);
+    int rc = txnlog_reader_open_end(fs, dir, entry_bytes_max, &reader);
     if (rc != 0) {
         return rc;
     }

@@ -226,6 +226,7 @@ def test_chop_beyond_the_end_cuts_off_trailing_garbage(bench, stopped):
     s = stopped()
     end = s.offset(COUNT + 1)
     s.overwrite(end, b"\xff" * 100)
+    assert numbers_in(tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout) == ALL
     assert "the log ends at the damage" in tool(bench, "txnlog", "chop", "-z", "0x7fffffffffffffff", s.log).stderr
     assert s.log.stat().st_size == end
 

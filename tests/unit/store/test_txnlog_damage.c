@@ -412,6 +412,17 @@ static void test_advice_counts_the_txns_that_a_chop_gives_up(void **state)
     assert_advice(f, 0, "would give up 8 valid txns that");
 }
 
+static void test_advice_counts_a_last_file_whose_first_sector_is_zeroed(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, 6, 15);
+    fixture_flip(f, LOG, record_at(f, LOG, 3) + IN_ENTRY);
+    zero(f, DIR "/log.6", 0, SECTOR_BYTES);
+    assert_advice(f, 0, "would give up 5 valid txns that");
+    assert_advice(f, 0, "beginning with log.6. Keep them");
+}
+
 static void test_advice_uses_a_snapshot_only_if_it_has_the_whole_file(void **state)
 {
     struct fake_fs *f = *state;
@@ -612,6 +623,19 @@ static void test_end_tells_damage_from_an_unfinished_write(void **state)
     assert_false(hides_txns(f, 39));
 }
 
+static void test_end_is_in_the_previous_file_if_the_last_has_no_valid_record(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, 6, 6);
+    fixture_flip(f, DIR "/log.6", TXNLOG_HEADER_BYTES + IN_ENTRY);
+    assert_int_equal(find_end(fake_fs_ops(f)).zxid, 5);
+    assert_true(hides_txns(f, 5));
+    fixture_cut(f, DIR "/log.6", TXNLOG_HEADER_BYTES + IN_ENTRY);
+    assert_int_equal(find_end(fake_fs_ops(f)).zxid, 5);
+    assert_false(hides_txns(f, 5));
+}
+
 /* The number of reads that see a byte of the third record before a server has written it. */
 static int early_reads;
 
@@ -668,6 +692,7 @@ int main(void)
         T(test_copy_takes_at_most_a_tenth_of_the_free_space),
         T(test_advice_for_a_header),
         T(test_advice_counts_the_txns_that_a_chop_gives_up),
+        T(test_advice_counts_a_last_file_whose_first_sector_is_zeroed),
         T(test_advice_uses_a_snapshot_only_if_it_has_the_whole_file),
         T(test_S8_advice_leaves_no_gap_before_an_epoch),
         T(test_advice_keeps_a_next_file_that_has_the_next_txn),
@@ -681,6 +706,7 @@ int main(void)
         T(test_advice_finds_missing_txns_after_zeros),
         T(test_advice_does_not_revive_a_torn_batch),
         T(test_end_tells_damage_from_an_unfinished_write),
+        T(test_end_is_in_the_previous_file_if_the_last_has_no_valid_record),
         T(test_record_that_is_being_written_is_no_damage),
     };
     log_set_relay(print_nothing); /* the random test alone causes thousands of warnings */
