@@ -12,6 +12,7 @@
 #define PUT_BACK "If you have a complete copy of the file, put it in its place. "
 #define IF_NO_COPY PUT_BACK "Only if you have none, "
 #define GIVE_UP "give up every txn after the damage"
+#define COVERED "The snapshot contains every txn that is left in this file. "
 #define MOVE_FOREIGN "Move the file away only if this server did not write it"
 
 /* The valid records from some place in a file to its end. */
@@ -154,6 +155,14 @@ static bool is_whole_file_covered(const struct txnlog_damage *d, const struct su
                       : s->rest.ends_file && s->rest.newest_zxid <= d->snapshot_zxid;
 }
 
+static char *advise_harmless_chop(const struct txnlog_damage *d, const char *start,
+                                  const char *word)
+{
+    return xasprintf("%s off the damage, which loses no write, with `zkserver txnlog chop -z "
+                     "0x%" PRIx64 " %s`",
+                     start, (uint64_t)d->previous_zxid, word);
+}
+
 /* Returns NULL if every repair loses txns. `word` is the file's path, quoted for the shell. */
 static char *advise_lossless(const struct txnlog_damage *d, const struct survey *s,
                              const char *word)
@@ -168,17 +177,19 @@ static char *advise_lossless(const struct txnlog_damage *d, const struct survey 
         return advise_reframing(d->offset, s, word);
     }
     if (d->offset > 0 && s->is_bad && d->next_file_zxid == d->previous_zxid + 1) {
-        return xasprintf("The next log file begins with the next txn. Keep that file, and cut off "
-                         "the damage, which loses no write, with `zkserver txnlog chop -z "
-                         "0x%" PRIx64 " %s`",
-                         (uint64_t)d->previous_zxid, word);
+        return advise_harmless_chop(
+            d, "The next log file begins with the next txn. Keep that file, and cut", word);
     }
-    if (is_whole_file_covered(d, s)) {
+    if (!is_whole_file_covered(d, s)) {
+        return NULL;
+    }
+    if (d->next_file_zxid > 0) {
         /* An earlier file that stayed would hide the gap from a leader, if an epoch follows it. */
-        return xstrdup("The snapshot contains every txn that is left in this file. Move this "
-                       "file and all earlier log files away, which loses no write");
+        return xstrdup(COVERED
+                       "Move this file and all earlier log files away, which loses no write");
     }
-    return NULL;
+    /* The last log must stay, or the server would take Apache's data for a missing dataLogDir. */
+    return d->offset > 0 ? advise_harmless_chop(d, COVERED "Cut", word) : NULL;
 }
 
 /* Returns the advice without its last words, "the later log files away". */

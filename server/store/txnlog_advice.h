@@ -8,7 +8,7 @@
  *      only the header is damaged              write the magic number again    loses nothing
  *      only a length or end mark is damaged    write it again                  loses nothing
  *      the next file begins where this ends    txnlog chop                     loses nothing
- *      a snapshot has the file's last txn      move files away                 loses nothing
+ *      a snapshot has the file's last txn      txnlog chop, or move files away loses nothing
  *      otherwise                               txnlog chop, or move files away
  *
  * A repair deals with one damaged place, and the next start judges the log again. No repair removes

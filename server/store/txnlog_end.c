@@ -8,12 +8,12 @@
 #include "server/store/txnlog_file.h"
 #include "server/store/txnlog_keep.h"
 
-static int read_once(const struct fsops *fs, const char *dir, size_t entry_bytes_max,
-                     struct txnlog_end *end)
+static int read_once(const struct fsops *fs, const char *dir, int64_t snapshot_zxid,
+                     size_t entry_bytes_max, struct txnlog_end *end)
 {
     struct txnlog_reader *reader;
     struct txnlog_entry entry;
-    int rc = txnlog_reader_open_end(fs, dir, entry_bytes_max, &reader);
+    int rc = txnlog_reader_open_end(fs, dir, snapshot_zxid, entry_bytes_max, &reader);
     if (rc != 0) {
         return rc;
     }
@@ -29,15 +29,15 @@ static int read_once(const struct fsops *fs, const char *dir, size_t entry_bytes
     return rc;
 }
 
-int txnlog_end_find(const struct fsops *fs, const char *dir, size_t entry_bytes_max,
-                    struct txnlog_end *end)
+int txnlog_end_find(const struct fsops *fs, const char *dir, int64_t snapshot_zxid,
+                    size_t entry_bytes_max, struct txnlog_end *end)
 {
-    int rc = read_once(fs, dir, entry_bytes_max, end);
+    int rc = read_once(fs, dir, snapshot_zxid, entry_bytes_max, end);
     if (rc != 0 || end->state == TXNLOG_END_INTACT) {
         return rc;
     }
     int64_t first_zxid = end->zxid;
-    rc = read_once(fs, dir, entry_bytes_max, end);
+    rc = read_once(fs, dir, snapshot_zxid, entry_bytes_max, end);
     if (rc == 0 && end->zxid != first_zxid) {
         end->state = TXNLOG_END_INTACT;
         end->zxid = end->zxid > first_zxid ? end->zxid : first_zxid;

@@ -21,9 +21,10 @@ struct txnlog_end {
     int64_t zxid; /* of the last txn before the end or the damage, or 0 */
 };
 
-/* Returns 0, or -errno if the files cannot be read. */
-int txnlog_end_find(const struct fsops *fs, const char *dir, size_t entry_bytes_max,
-                    struct txnlog_end *end);
+/* Reads the newest file. If that does not begin with a valid record, earlier files are read too,
+ * unless a snapshot of snapshot_zxid covers them. Returns 0, or -errno if a file cannot be read. */
+int txnlog_end_find(const struct fsops *fs, const char *dir, int64_t snapshot_zxid,
+                    size_t entry_bytes_max, struct txnlog_end *end);
 
 /* Returns true if the state at zxid is at or past the damage, and may lack txns that the damage
  * hides. A snapshot can be past the damage and lack nothing. */

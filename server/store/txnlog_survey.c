@@ -84,6 +84,38 @@ bool txnlog_survey_guess(struct txnlog_file *f, int64_t offset, struct txnlog_ne
     return true;
 }
 
+/* Returns true if the record at p would end after `len` bytes, or directly precede `next`. */
+static bool may_be_last(const uint8_t *p, int64_t len, struct txnlog_next next)
+{
+    struct wire w;
+    wire_init(&w, p, TXNLOG_RECORD_HEAD_BYTES);
+    wire_long(&w);
+    if (wire_int(&w) == len - TXNLOG_RECORD_EXTRA_BYTES) {
+        return true;
+    }
+    wire_init(&w, p + TXNLOG_RECORD_HEAD_BYTES + TXN_HEADER_ZXID_OFFSET, sizeof(int64_t));
+    return next.offset > 0 && wire_long(&w) == next.zxid - 1;
+}
+
+int64_t txnlog_survey_find_last(struct txnlog_file *f, int64_t offset, struct txnlog_next next)
+{
+    enum { START_BYTES = TXNLOG_RECORD_HEAD_BYTES + TXN_HEADER_BYTES };
+    const uint8_t *p;
+    struct txnlog_record record;
+    int64_t end = next.offset;
+    if (end == 0 && txnlog_file_content_end(f, &end) != 0) {
+        return 0;
+    }
+    int64_t at = end - offset > OVERLAP_BYTES_MAX ? end - OVERLAP_BYTES_MAX : offset + 1;
+    while (at + START_BYTES < end && txnlog_file_peek(f, at, START_BYTES, &p) >= START_BYTES) {
+        if (may_be_last(p, end - at, next) && txnlog_survey_guess(f, at, next, &record)) {
+            return at;
+        }
+        at++;
+    }
+    return 0;
+}
+
 static int find_valid(struct txnlog_file *f, int64_t start, int64_t zxid, struct txnlog_next *next)
 {
     struct txnlog_record record = { 0 };

@@ -45,4 +45,8 @@ struct txnlog_misframed txnlog_survey_frame(struct txnlog_file *f, int64_t offse
 bool txnlog_survey_guess(struct txnlog_file *f, int64_t offset, struct txnlog_next next,
                          struct txnlog_record *record);
 
+/* Returns the offset of a record that txnlog_survey_guess accepts at the end of the damage which
+ * begins at `offset`, or 0. Such a record has lost only its head to damage in earlier ones. */
+int64_t txnlog_survey_find_last(struct txnlog_file *f, int64_t offset, struct txnlog_next next);
+
 #endif

@@ -119,11 +119,10 @@ def test_advised_repair_of_a_header_loses_nothing(stopped):
 
 
 @pytest.mark.parametrize("kind", ["value", "head"])
-def test_log_that_a_snapshot_contains_can_be_moved_away(stopped, kind):
+def test_log_that_a_snapshot_contains_is_chopped_without_loss(stopped, kind):
     s = stopped(COUNT)
     s.damage(kind, 10)
-    assert "Move this file and all earlier log files away, which loses no write" in s.refusal()
-    s.log.unlink()
+    s.paste("loses no write, with `(zkserver txnlog chop .*?)`", s.refusal())
     assert s.served() == ALL
 
 
@@ -152,6 +151,14 @@ def test_dump_prints_adjacent_records_with_damaged_frames(bench, stopped):
     said = tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout
     assert numbers_in(said) == ALL
     assert numbers_in("".join(re.findall("CRC ERROR.*", said))) == {13, COUNT}
+
+
+@pytest.mark.parametrize(("zxid", "zeroed"), [(20, 6), (20, 12), (COUNT, 6)])
+def test_dump_prints_a_txn_whose_head_is_at_the_end_of_the_damage(bench, stopped, zxid, zeroed):
+    s = stopped()
+    start, end = s.offset(zxid - 2), s.offset(zxid) + zeroed
+    s.overwrite(start, bytes(end - start))
+    assert numbers_in(tool(bench, "txnlog", "dump", "--skip-damage", s.log).stdout) == ALL - {zxid - 2, zxid - 1}
 
 
 def test_dump_prints_the_last_two_records_with_bad_checksums(bench, stopped):
@@ -274,6 +281,21 @@ def test_last_zxid_warns_of_an_older_log_that_recovery_needs(bench, stopped, kin
     os.truncate(s.files / "snapshot.14", 100)
     assert warning() == ""
     assert "would not reach this zxid" in warning(10)
+
+
+@pytest.mark.parametrize("kind", ["value", "sector"])
+def test_tools_read_the_log_before_a_torn_one_only_if_a_server_would(bench, stopped, kind):
+    s = stopped()
+    s.split(COUNT)
+    os.truncate(s.files / f"log.{COUNT:x}", 50)
+    assert tool(bench, "last-zxid", s.server.config).stdout == f"{COUNT - 1:#x}\n"
+    torn = (s.files / f"log.{COUNT:x}").read_bytes()
+    tool(bench, "snapshot", s.server.config)
+    (s.files / f"log.{COUNT:x}").write_bytes(torn)
+    s.damage(kind, 10)
+    done = tool(bench, "last-zxid", s.server.config)
+    assert (done.stdout, done.stderr) == (f"{COUNT - 1:#x}\n", "")
+    assert "left out" not in tool(bench, "export", "/", s.server.config).stderr
 
 
 @pytest.mark.parametrize("digests", ["true", "false"])

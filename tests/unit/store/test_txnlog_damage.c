@@ -395,7 +395,6 @@ static void test_advice_for_a_header(void **state)
     fixture_flip(f, LOG, TXNLOG_HEADER_BYTES + IN_ENTRY);
     assert_advice(f, 0, "move this file and the later log files away");
     assert_advice(f, 1, "would give up 8 valid txns that the snapshot lacks");
-    assert_advice(f, 9, "Move this file and all earlier log files away, which loses no write");
 }
 
 static void test_advice_counts_the_txns_that_a_chop_gives_up(void **state)
@@ -428,10 +427,12 @@ static void test_advice_uses_a_snapshot_only_if_it_has_the_whole_file(void **sta
     struct fake_fs *f = *state;
     fixture_write_log(f, DIR, 1, 9);
     fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_advice(f, 9, "which loses no write, with `zkserver txnlog chop -z 0x4 ");
+    assert_advice(f, 8, "give up every txn after the damage");
+    fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
     assert_advice(f, 9, "Move this file and all earlier log files away, which loses no write");
-    assert_advice(f, 8, "chop -z 0x4 ");
     fixture_flip(f, LOG, record_at(f, LOG, 8) + IN_ENTRY);
-    assert_advice(f, 8, "chop -z 0x4 ");
+    assert_advice(f, 8, "give up every txn after the damage");
 }
 
 static void test_S8_advice_leaves_no_gap_before_an_epoch(void **state)
@@ -596,7 +597,7 @@ static void test_advice_does_not_revive_a_torn_batch(void **state)
 static struct txnlog_end find_end(const struct fsops *fs)
 {
     struct txnlog_end end;
-    assert_int_equal(txnlog_end_find(fs, DIR, FIXTURE_ENTRY_MAX, &end), 0);
+    assert_int_equal(txnlog_end_find(fs, DIR, 0, FIXTURE_ENTRY_MAX, &end), 0);
     return end;
 }
 
