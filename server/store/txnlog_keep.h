@@ -15,10 +15,9 @@
  */
 #include "server/store/txnlog_reader.h"
 
-/* Copies the bytes after the reader's last txn, and logs the warnings. Returns the repair to make,
- * whose `reason` belongs to the reader. It is the reader's own, except that it also cuts the log at
- * zeros if more follows them and has been copied. A failed copy never keeps the server from
- * starting. The reader must be at its end. */
+/* Copies the bytes after the reader's last txn, and logs the warnings. Returns the reader's tail,
+ * with an additional cut if bytes after zeros were copied. Its `reason` still belongs to the
+ * reader. A failed copy never keeps the server from starting. The reader must be at its end. */
 struct txnlog_tail txnlog_keep(const struct fsops *fs, const char *dir,
                                const struct txnlog_reader *reader, size_t entry_bytes_max);
 /* Returns true if txnlog_keep would find bytes to copy. Changes no file. */
