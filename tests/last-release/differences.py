@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-REASON = re.compile(r"(corrected|ability|wording): \S.*")
+REASON = re.compile(r"(changed|corrected|ability|wording): (\S.*)")
 TEST = re.compile(r"\s+(\S+::.+) at ((?:\d+|setup|teardown)(?: (?:\d+|setup|teardown))*)")
 # In the harness's report at teardown. No difference excuses these.
 CRASH = re.compile(r"died of signal|core file|Sanitizer|runtime error:")
@@ -15,14 +15,23 @@ CRASH = re.compile(r"died of signal|core file|Sanitizer|runtime error:")
 Entry = namedtuple("Entry", "places reason")
 
 
-def parse(path):
+def upgrade_steps(changelog):
+    """Returns the bold first sentences of the items under the newest release's "Before you upgrade"."""
+    newest = Path(changelog).read_text().split("\n## ")[1]
+    checklist = newest.partition("\n### Before you upgrade\n")[2].split("\n### ")[0]
+    return {" ".join(step.split()) for step in re.findall(r"^(?:-|\d+\.) \*\*(.+?)\*\*", checklist, re.M | re.S)}
+
+
+def parse(path, steps):
     """Returns {test: Entry}."""
     entries, reason = {}, None
     for number, line in enumerate(Path(path).read_text().splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
         test = TEST.fullmatch(line.rstrip())
-        if REASON.fullmatch(line):
+        if kind := REASON.fullmatch(line):
+            if kind[1] == "changed" and kind[2] not in steps:
+                raise pytest.UsageError(f"{path}:{number}: no upgrade step in the changelog begins with **{kind[2]}**")
             reason = line
         elif not test or not reason:
             raise pytest.UsageError(f"{path}:{number}: expected `KIND: REASON`, or `TEST at PLACE` indented below one")
@@ -47,7 +56,7 @@ def place_of(item, call):
 
 class Differences:
     def __init__(self, config):
-        self.entries = parse(config.getoption("--differences"))
+        self.entries = parse(config.getoption("--differences"), upgrade_steps(config.getoption("--changelog")))
         self.is_whole_suite = config.getoption("--whole-suite")
         self.failed = set()  # in the process that runs the tests
         self.used = set()  # keys of entries; this and the next are in the process that reports
@@ -100,6 +109,7 @@ class Differences:
 
 def pytest_addoption(parser):
     parser.addoption("--differences", help="the file of expected differences")
+    parser.addoption("--changelog", help="the changelog, which has the upgrade step of each intended change")
     parser.addoption("--whole-suite", action="store_true", help="every test in that file must run")
 
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """tests/last-release accepts the listed failures of an old test suite, and nothing else."""
+import importlib
 import re
 
 import pytest
@@ -21,12 +22,32 @@ def test_crashes(bench):
 """
 EXPECTED = """corrected: a reason
     test_x.py::test_listed at 3
+changed: Save with a new name, and then rename it.
     test_x.py::test_cases at 5
     test_x.py::test_fails_elsewhere at 3 teardown
 wording: another one
     test_x.py::test_stale at 8
     test_x.py::test_crashes at 11
     test_x.py::test_removed at 1
+"""
+CHANGELOG = """# Changelog
+
+## Unreleased
+
+### Before you upgrade
+
+- **Save with a new name, and
+  then rename it.** This is a step.
+
+### Fixed
+
+- **A fix.** This is no step.
+
+## 0.1.0
+
+### Before you upgrade
+
+- **An old step.** It belongs to another release.
 """
 
 
@@ -36,7 +57,9 @@ def run(tmp_path, monkeypatch):
 
     def do(expected, *options):
         (tmp_path / "expected.txt").write_text(expected)
-        return run_alone(tmp_path, TESTS, "-p", "differences", "--differences=expected.txt", *options)
+        (tmp_path / "CHANGELOG.md").write_text(CHANGELOG)
+        files = ["--differences=expected.txt", "--changelog=CHANGELOG.md"]
+        return run_alone(tmp_path, TESTS, "-p", "differences", *files, *options)
 
     return do
 
@@ -56,3 +79,18 @@ def test_an_entry_without_a_test_fails_the_whole_suite(run, options, status):
 def test_an_entry_needs_a_reason(run):
     done = run("    test_x.py::test_listed at 3\n")
     assert done.returncode != 0 and "expected.txt:1: expected `KIND: REASON`" in done.stderr
+
+
+@pytest.mark.parametrize("reason", ["A fix.", "An old step.", "Save with a new name"])
+def test_an_intended_change_needs_an_upgrade_step_of_the_newest_release(run, reason):
+    done = run(f"changed: {reason}\n    test_x.py::test_listed at 3\n")
+    assert done.returncode != 0 and f"expected.txt:1: no upgrade step in the changelog begins with **{reason}**" in done.stderr
+
+
+def test_each_listed_change_has_its_step_in_the_changelog(monkeypatch):
+    """Otherwise only the release tier would notice a step that was reworded."""
+    monkeypatch.syspath_prepend(REPO / "tests/last-release")
+    differences = importlib.import_module("differences")
+    steps = differences.upgrade_steps(REPO / "CHANGELOG.md")
+    entries = differences.parse(REPO / "tests/last-release/expected.txt", steps)
+    assert {entry.reason.removeprefix("changed: ") for entry in entries.values() if entry.reason.startswith("changed: ")} <= steps
