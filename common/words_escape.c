@@ -24,3 +24,18 @@ void words_escape(struct buf *out, const void *text, size_t len, enum words_synt
         }
     }
 }
+
+void words_escape_unless(struct buf *out, const void *text, size_t len, bool (*is_kept)(int32_t c))
+{
+    const uint8_t *at = text;
+    for (const uint8_t *end = len > 0 ? at + len : at; at < end;) {
+        const uint8_t *start = at;
+        if (is_kept(utf8_next(&at, end))) {
+            buf_append(out, start, (size_t)(at - start));
+            continue;
+        }
+        for (; start < at; start++) {
+            buf_printf(out, "\\x%02x", *start);
+        }
+    }
+}

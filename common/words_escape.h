@@ -17,4 +17,8 @@ enum words_syntax {
 
 void words_escape(struct buf *out, const void *text, size_t len, enum words_syntax syntax);
 
+/* Appends text to out, and writes as \xNN every byte of each character for which is_kept returns
+ * false. is_kept receives a code point, or -1 for bytes that are not valid UTF-8. */
+void words_escape_unless(struct buf *out, const void *text, size_t len, bool (*is_kept)(int32_t c));
+
 #endif
