@@ -66,7 +66,7 @@ bool fusefs_is_read_only(int state_fd);
 /* How a successor differs from the daemon that has saved a state. */
 enum fusefs_difference {
     FUSEFS_NO_STATE,      /* none was saved, so no daemon can continue the mount */
-    FUSEFS_SAME_OPTIONS,  /* or the state does not tell */
+    FUSEFS_SAME_OPTIONS,  /* or the state cannot be read */
     FUSEFS_OTHER_OPTIONS, /* with the same login and acl= */
     FUSEFS_OTHER_ACCESS,  /* another login or acl=, which only a server can check */
 };

@@ -69,7 +69,8 @@ static int find_mountpoint(const struct mountd_options *o, char **mountpoint, ch
     if (err == -EBUSY && o->takeover) {
         free(*error);
         *error = xasprintf("cannot take over %s: it has no guard of this user in this network "
-                           "namespace, or is of an earlier release; its daemon keeps serving",
+                           "namespace; its daemon keeps serving; run the takeover where that "
+                           "daemon runs, or unmount first",
                            o->mountpoint);
     }
     return err;

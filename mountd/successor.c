@@ -223,8 +223,8 @@ static void *wait_for_lock(void *lock)
  * creating and then releasing them. */
 static char *check_resources(void)
 {
-    /* The running daemon's two couriers (fusefs/runtime/courier.h) count towards the same limit. So
-     * THREADS is two less than in releases without couriers, whose limits must still suffice. */
+    /* THREADS leaves out the two couriers (fusefs/runtime/courier.h), because those of the running
+     * daemon already count towards the same limit. */
     enum { THREADS = 14, DESCRIPTORS = 32 };
     pthread_t threads[THREADS];
     int fds[DESCRIPTORS];

@@ -10,8 +10,7 @@
 
 struct fusefs_options;
 
-/* What is known about the previous daemon's options. All members are 0 if that daemon saved no
- * options. */
+/* The previous daemon's options, as far as they can conflict with those of the new daemon. */
 struct mount_predecessor {
     bool has_posix;
     bool has_other_acl; /* the previous daemon's option `acl=` differs from the new daemon's */

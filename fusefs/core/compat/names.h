@@ -3,9 +3,9 @@
 #define FUSEFS_CORE_COMPAT_NAMES_H
 
 /*
- * Every decision of the mount that depends on the name of a file or a program, with the programs that need the decision. Each is
- * released behaviour that no general rule replaces. Add none. The user's own patterns (dirs=, replace=) and the mount's own formats
- * (.zk, lock entries) are not listed.
+ * Every decision of the mount that depends on the name of a file or a program, with the programs that need the decision. A name is
+ * only a guess, so it may buy speed or convenience, but no guarantee about bytes. Prefer a general rule to a new name. The user's own
+ * patterns (dirs=, replace=) and the mount's own formats (.zk, lock entries) are not listed.
  *
  * The module is stateless, so the options and the I/O layer may use it too. A list has shell patterns, separated by colons.
  */

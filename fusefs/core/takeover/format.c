@@ -51,9 +51,8 @@ _Static_assert(KIND_COUNT == (int)INODE_CONTROL_UPDATE,
 _Static_assert(LOCK_SHARED == 0 && LOCK_FORM_COUNT == 3, "as the state has them");
 
 /* Writes or reads an inode's kind. The file .zk/update is saved with the kind of .zk/acl, and is
- * recognised by its name when it is read back. The reason is that daemons up to 0.5.0 refuse a
- * state that contains an unknown kind. Such a daemon treats the file as .zk/acl, and so rejects any
- * list of changes that is written to it. */
+ * recognised by its name when it is read back. Saved states use this encoding, so a number of its
+ * own would need a new RECORD_VERSION. */
 static void format_kind(struct record *r, enum inode_kind *kind, const char *name)
 {
     enum inode_kind saved = *kind == INODE_CONTROL_UPDATE ? INODE_CONTROL_ACL : *kind;
@@ -173,9 +172,8 @@ static void format_memfile(struct record *r, struct memfile *s)
     FIELD(s->made_ms);
 }
 
-/* Writes or reads the fields for a file's type. A state that an older daemon has saved lacks these
- * fields. It records only whether the file is a symbolic link, which the caller passes as
- * is_link. */
+/* Writes or reads the fields for a file's type. An earlier field of the record says whether the
+ * file is a symbolic link, and the caller passes that as is_link. */
 static void format_type(struct record *r, struct metadata *m, bool is_link)
 {
     FIELD(m->type);
@@ -241,9 +239,8 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (!r->log && gap_zxid > 0 && inode->dir.listing) {
         watch_gap_open(&inode->dir.gaps, inode->dir.listing, gap_zxid);
     }
-    /* The flag is saved negated. A state from an older daemon lacks this field, so the field reads
-     * as 0. That gives the safe assumption that the kernel has cached negative entries for the
-     * directory. */
+    /* The flag is saved negated, so that 0 is the safe assumption that the kernel has cached
+     * negative entries for the directory. */
     inode->dir.has_negative_entries = !record_number(r, !inode->dir.has_negative_entries);
     FIELD(inode->end.is_replaced);
     if (inode->memfile) {
@@ -383,8 +380,7 @@ void format_file(struct record *r, struct handle *h)
     format_doubt(r, &h->draft.doubt);
     FIELD(h->reader.last_lock);
     FIELD(h->opener.failed_writer);
-    /* The uid and gid are each saved with 1 added. A state from an older daemon lacks these fields,
-     * so they read as 0. That yields the invalid id -1, and not root's id 0. */
+    /* The uid and gid are each saved with 1 added, so that 0 is the invalid id -1, and not root. */
     h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
     h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
 }

@@ -159,11 +159,7 @@ static void build_node(struct restore *x, struct saved_object *o)
     inode->perms = head.has_perms ? head.perms : 0;
     inode->times = head.has_times ? xcalloc(1, sizeof(*inode->times)) : NULL;
     inode->memfile = head.has_memfile ? xcalloc(1, sizeof(*inode->memfile)) : NULL;
-    if (!inode->memfile) {
-        /* A state that version 0.2.0 has saved can have the kind INODE_MEMFILE for a deleted file
-         * whose bytes were already freed. Correct the kind of such an inode. */
-        memfile_free(t, inode);
-    }
+    expect(x, head.has_memfile || !memfile_is(inode));
     inode->dir.listing = o->names ? listing_ref(o->names) : NULL;
     format_node(&r, inode, &o->poll_state);
     if (inode->memfile) {
@@ -244,11 +240,6 @@ static void build_file(struct restore *x, struct saved_object *o)
     h->commit.cause = CAUSE_BEFORE_TAKEOVER;
     note_lock_number(core, h->reader.last_lock);
     handle_note_writer(h);
-    if (h->is_writable && memfile_is_new(inode)) {
-        /* Copy the handle's error to the new in-memory file. In a state that version 0.2.0 has
-         * saved, the file's own error can differ from the handle's. */
-        handle_fail(h, draft_failure(&h->draft));
-    }
     build_draft(x, o, &h->draft);
     h->value = get_value(x, head.value);
     if (h->value) {

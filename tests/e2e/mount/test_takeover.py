@@ -366,6 +366,29 @@ def set_format(mount, version):
         state.write(struct.pack("=I", version))
 
 
+def erase_settings(mount):
+    """Gives each SETTINGS record an unknown type. docs/dev/takeover.md has the format."""
+    log, settings, unknown = 4416 << 10, bytes([2 * 36]), bytes([2 * 63])
+    with open(state_of(mount), "r+b", buffering=0) as state:
+        (committed,) = struct.unpack("=Q", os.pread(state.fileno(), 8, 16))
+        at, end = log + (committed >> 32), log + (committed & 0xFFFFFFFF)
+        while at < end:
+            length, kind = struct.unpack("=Ic", os.pread(state.fileno(), 5, at))
+            if kind == settings:
+                os.pwrite(state.fileno(), unknown, at + 4)
+            at += 4 + length
+
+
+def test_a_daemon_that_has_saved_no_settings_keeps_serving(bench, mount, zk):
+    with open(mount / "f", "wb", buffering=0) as file:
+        file.write(b"before, ")
+        erase_settings(mount)
+        done = bench.run([ZKFS, mount.hosts, mount.path, "-o", "takeover"], check=False)
+        assert done.returncode == 32 and "too old; take it over with zkfs 0.9.0 first, or unmount" in done.stderr
+        file.write(b"after")
+    assert mount.process.is_running() and zk.get("/f")[0] == b"before, after"
+
+
 def test_a_successor_that_cannot_continue_leaves_the_daemon_serving(bench, mount, server):
     def refusal(hosts, options):
         done = bench.run([ZKFS, hosts, mount.path, "-o", options], check=False)
