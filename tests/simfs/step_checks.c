@@ -22,7 +22,7 @@ static void check_causes(const struct mount_actions *actions, uint64_t saves_dro
         if (strstr(action->text, " cause=unknown ")) {
             timeline_fail("a failure has no cause: %s", action->text);
         }
-        explained += action->number == LOG_INFO && strstr(action->text, " cause=");
+        explained += action->number == LOG_WARN && strstr(action->text, " cause=");
     }
     if (explained < saves_dropped) {
         timeline_fail("a save is dropped, and the log names no cause");

@@ -115,7 +115,7 @@ static void on_locked_file_stored(void *arg, int rc)
         if (u->writer) {
             failure.cause = u->writer->commit.cause;
         }
-        action_log_failure(u->r->core, LOG_WARN, "commit", failure, u->path,
+        action_log_failure(u->r->core, LOG_WARN, "commit", failure,
                            "path=%s is removed, but the changes made under it are not stored",
                            u->path);
     }

@@ -96,7 +96,7 @@ static void on_set(void *arg, int rc)
 {
     struct data_write *w = arg;
     if (rc != ZOK) { /* log the failure, because cp -a and mv do not report it */
-        action_log_failure(w->r.core, LOG_WARN, "xattr", failure_from_zk(rc), w->dir->path,
+        action_log_failure(w->r.core, LOG_WARN, "xattr", failure_from_zk(rc),
                            "cannot set user.zk.data path=%s", w->dir->path);
     }
     reply_err(&w->r, errno_of_inode(rc));

@@ -76,7 +76,7 @@ void action_log(struct core *core, enum log_level level, const char *module, con
 }
 
 void action_log_failure(struct core *core, enum log_level level, const char *module,
-                        struct failure failure, const char *path, const char *fmt, ...)
+                        struct failure failure, const char *fmt, ...)
 {
     struct buf line = BUF_EMPTY;
     va_list args;
@@ -84,8 +84,7 @@ void action_log_failure(struct core *core, enum log_level level, const char *mod
     buf_vprintf(&line, fmt, args);
     va_end(args);
     char *subject = buf_take_str(&line);
-    action_log(core, level, module, "%s: %s", subject, strerror(failure.err));
-    action_log(core, LOG_INFO, module, "reason for the failure path=%s cause=%s (%s)", path,
+    action_log(core, level, module, "%s: %s; cause=%s (%s)", subject, strerror(failure.err),
                cause_name(failure.cause), cause_text(failure.cause));
     free(subject);
 }

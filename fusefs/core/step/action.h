@@ -38,16 +38,10 @@ void action_free_poll(struct core *core, struct fuse_pollhandle *take_poll);
 __attribute__((format(printf, 4, 5))) void action_log(struct core *core, enum log_level level,
                                                       const char *module, const char *fmt, ...);
 
-/*
- * Logs two lines about a failure to save the file at path. The first line is the message, followed
- * by ": " and the errno's text. The second line gives the cause, at the info level.
- *
- * The cause has its own line so that users' log monitoring keeps working. That monitoring expects a
- * single warning, which ends with the errno's text.
- */
-__attribute__((format(printf, 6, 7))) void
+/* Logs a failure to save a file. The line has the message, the errno's text and the cause. */
+__attribute__((format(printf, 5, 6))) void
 action_log_failure(struct core *core, enum log_level level, const char *module,
-                   struct failure failure, const char *path, const char *fmt, ...);
+                   struct failure failure, const char *fmt, ...);
 
 /* Queries /proc, and passes the result to done in a later call of mount_step. */
 void action_proc_query(struct core *core, struct proc_query question,

@@ -42,8 +42,7 @@ def expect_failed_call(mount, subject, number, cause, *call):
 
 def expect_failed_save(mount, fd, number, cause, path="/d/f"):
     expect_failed_call(mount, f"close failed path={path}", number, cause, os.close, fd)
-    expect_line(mount, f"a save has failed, and may be lost path={path}: {os.strerror(number)}\n")
-    expect_line(mount, f"INFO  commit reason for the failure path={path} cause={cause} (")
+    expect_line(mount, f"a save has failed, and may be lost path={path}: {os.strerror(number)}; cause={cause} (")
 
 
 def edit(path, lock=None):
@@ -71,7 +70,7 @@ def test_default_level_has_the_cause_of_the_save_alone(bench, zk, new_mount):
     zk.delete("/f")
     mount.sync()
     fails_with(errno.ESTALE, os.close, fd)
-    expect_line(mount, "path=/f cause=deleted (")
+    expect_line(mount, "path=/f: Stale file handle; cause=deleted (")
     assert mount.process.log().count("cause=") == 1
 
 
@@ -111,7 +110,7 @@ def test_save_is_refused_under_a_lock_directory(bench, mount, zk):
     fd = edit(mount / "d/f")
     zk.set("/d/f", b"other")
     os.rmdir(mount / "d/f.lock")
-    expect_line(mount, "path=/d/f.lock cause=conflict (")
+    expect_line(mount, "are not stored: Stale file handle; cause=conflict (")
     expect_failed_save(mount, fd, errno.ESTALE, "lock_directory")
 
 

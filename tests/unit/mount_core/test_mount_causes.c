@@ -28,7 +28,7 @@ static void expect_failed_save(uint64_t ino, struct fuse_file_info fi, int err, 
 {
     expect_failed_call(err, cause);
     call_on(OP_RELEASE, ino, fi, NULL);
-    expect_cause(LOG_INFO, cause);
+    expect_cause(LOG_WARN, cause);
 }
 
 static struct fuse_file_info write_file(int flags)
@@ -159,7 +159,7 @@ static void test_a_successor_does_not_guess_a_cause(void **state)
     answer_rc("set /f", ZBADVERSION);
     replace_daemon();
     call_on(OP_RELEASE, file, fi, NULL);
-    expect_cause(LOG_INFO, "before_takeover");
+    expect_cause(LOG_WARN, "before_takeover");
 }
 
 static void test_a_successor_knows_the_only_cause_of_an_errno(void **state)
@@ -177,7 +177,7 @@ static void test_an_unmount_drops_an_open_file(void **state)
 {
     write_file(O_TRUNC);
     tear_down(state);
-    expect_cause(LOG_INFO, "unmounted");
+    expect_cause(LOG_WARN, "unmounted");
     set_up(state);
 }
 
