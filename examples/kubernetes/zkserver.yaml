@@ -62,6 +62,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: zkserver}
+      terminationGracePeriodSeconds: 65
       containers:
         - name: zkserver
           image: zkserver:0.9.0
@@ -69,11 +70,12 @@ spec:
             # A pod's ordinal selects its line: zk-0 is server.1.
             - name: ZOO_SERVERS
               value: >-
-                server.1=zk-0.zk-members:2888:3888;2181
-                server.2=zk-1.zk-members:2888:3888;2181
-                server.3=zk-2.zk-members:2888:3888;2181
+                server.1=zk-0.zk-members:2888:3888
+                server.2=zk-1.zk-members:2888:3888
+                server.3=zk-2.zk-members:2888:3888
             # A sole member is an ensemble too, so that others can join it.
             - {name: ZOO_STANDALONE_ENABLED, value: "false"}
+            - {name: ZOO_CFG_EXTRA, value: "clientPort=2181 strictMembership=true"}
             # Snapshots and log on one disk.
             - {name: ZOO_DATA_LOG_DIR, value: /data}
             # The image, like Apache's, does not purge by default.
@@ -92,11 +94,13 @@ spec:
             httpGet: {path: /live, port: admin}
             periodSeconds: 10
             failureThreshold: 6
+            # A server that hangs is of no use to the quorum, so it keeps the default grace period.
+            terminationGracePeriodSeconds: 30
           # The Service must drop the pod before its clients reconnect, or they wait on a dead address.
           lifecycle:
             preStop:
               exec:
-                command: [sleep, "5"]
+                command: [sleep, "40"]
           resources:
             requests:
               cpu: 500m

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from node import Cluster, reserve_cluster
 
-pytest.register_assert_rewrite("scaling")
+pytest.register_assert_rewrite("application", "scaling")
 
 
 def pytest_configure(config):

@@ -18,6 +18,9 @@ BUILT = REPO / "build/kubernetes"
 PROGRAMS = Path(os.environ.get("KUBE", BUILT / "programs")).resolve()
 CHART = "examples/kubernetes/chart"
 PREVIOUS_CHART = f"previous/{CHART}"
+UPGRADE = f"helm upgrade zkfs {CHART} --reset-then-reuse-values"
+# The default would add 35 s for each restarted pod, and Kubernetes 1.34 pauses by itself. test_restart.py has the full delay.
+SHORT_DELAY = "server.shutdownDelay=5"
 PREVIOUS_IMAGES = "server.image=zkserver:previous,mount.image=zkfs:previous"
 RELEASE = re.search(r"^release=(\S+)", (REPO / "scripts/version").read_text(), re.M)[1]
 TIMEOUT_S = int(os.environ.get("ZKFS_TIMEOUT", 300))
@@ -113,7 +116,7 @@ class Cluster:
             kubectl delete daemonsets,statefulsets,pdb,jobs,secrets,configmaps --all
             kubectl delete services zk zk-members --ignore-not-found
             kubectl delete pods,pvc --all --now
-            kubectl delete namespace/web pv/zkfs.web.tree --ignore-not-found"""
+            kubectl delete namespace/web pv/zkfs.{web,default}.tree --ignore-not-found"""
         )
         for name in NODES:
             self.log_in(name).sh("while umount -cl /run/zkfs/tree; do :; done; rm -rf /var/cache/zkfs-pod")
@@ -154,7 +157,7 @@ class Node:
         return self.sh(f"kubectl exec zk-0 -- zkcli {arguments}")
 
     def upgrade(self, values):
-        self.sh(f"helm upgrade zkfs {CHART} --reuse-values --set '{values}'")
+        self.sh(f"{UPGRADE} --set '{values}'")
 
     def mount_pods(self):
         return {pod["metadata"]["name"] for pod in self.get(f"pods -l app=zkfs --field-selector spec.nodeName={self.name}")["items"]}

@@ -2,7 +2,7 @@
 """The guide's shell function `scale`, and what must hold after each step."""
 import re
 
-from node import CHART, read_guide
+from node import CHART, SHORT_DELAY, read_guide
 from pods.report import SESSION_TIMEOUT_S
 
 SCALE, STEPS = re.split(r"(?<=\n}\n)", read_guide()["Scale the servers"][0])
@@ -10,7 +10,7 @@ SCALE, STEPS = re.split(r"(?<=\n}\n)", read_guide()["Scale the servers"][0])
 
 def start_sole_server(node):
     """Returns the writer."""
-    node.sh(f"helm install zkfs {CHART} --wait --set mount.enabled=false,server.replicas=1,server.resources.requests.cpu=100m")
+    node.sh(f"helm install zkfs {CHART} --wait --set mount.enabled=false,server.replicas=1,server.resources.requests.cpu=100m,{SHORT_DELAY}")
     writer = node.start("writer")
     node.sh(SCALE + "scale 1 0")
     return writer

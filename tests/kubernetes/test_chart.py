@@ -7,15 +7,15 @@ import subprocess
 
 import pytest
 import yaml
-from node import CHART, HERE, PREVIOUS_CHART, PREVIOUS_IMAGES, PROGRAMS, RELEASE, REPO, extract_previous_examples, read_guide
+from node import CHART, HERE, PREVIOUS_CHART, PROGRAMS, RELEASE, REPO, extract_previous_examples, read_guide
 
 pytestmark = pytest.mark.xdist_group("short")
 
 PRODUCTION = f"--values={CHART}/values-production.yaml"
-RECOMMENDED = f"--values={CHART}/values-recommended.yaml"
 TRANSITION = f"--values={CHART}/values-transition.yaml"
 APPLICATION = "--values=examples/kubernetes/application/values.yaml"
 EVERY_OBJECT = [PRODUCTION, "--api-versions=apps/v1/DaemonSet", "--set=metrics.serviceMonitor.enabled=true"]
+REQUIRED_KEYS = {"server": ["enabled", "image", "replicas", "observers", "storage"], "mount": ["enabled", "image"]}
 
 
 def run(*argv):
@@ -53,14 +53,6 @@ def previous(tmp_path_factory):
     directory = tmp_path_factory.mktemp("examples")
     extract_previous_examples(directory)
     return directory / PREVIOUS_CHART
-
-
-@pytest.fixture(scope="module")
-def reused(previous):
-    """This chart with the last release's defaults, as under --reuse-values."""
-    chart = shutil.copytree(REPO / CHART, previous.with_name("reused"))
-    shutil.copy(previous / "values.yaml", chart)
-    return chart
 
 
 def test_manifests_are_the_output_of_the_chart(tmp_path):
@@ -109,19 +101,16 @@ def test_a_test_plays_each_section_of_the_guide():
         ("tls.quorum.enabled=true", "needs tls.quorum.existingSecret"),
         ("backup.enabled=true", "needs backup.existingClaim"),
         ("backup.enabled=true,server.enabled=false,mount.hosts=zk", "needs server.enabled"),
-        ("server.hideMembers=true,server.configuration.reconfigEnabled=true", "set server.hideMembers=false"),
-        (
-            "server.hideMembers=true,server.extraEnvVars[0].name=ZOO_RECONFIG_ENABLED,server.extraEnvVars[0].value=yes",
-            "set server.hideMembers=false",
-        ),
         ("server.shutdownDelay=0", "/server/shutdownDelay"),
         ("server.runAsUser=0", "/server/runAsUser"),
         ("server.fsGroup=staff", "/server/fsGroup"),
         ("mount.uid=-1", "/mount/uid"),
         ("backup.ttlSecondsAfterFinished=2h", "/backup/ttlSecondsAfterFinished"),
         ("auth.client.enabled=true,auth.client.existingSecret=a,auth.client.existingSecretClientUserKey=b", "at least two"),
-        ("auth.client.existingSecretClientUserKey=b", "needs auth.client.enabled"),
         ("backup.keep=0", "/backup/keep"),
+        ("backup.keep=null", "backup.keep is null"),
+        ("tls=null", "tls is null"),
+        ("setNamespace=false", "remove it or set it to true"),
         ("networkPolicy.enabled=true,networkPolicy.allowExternal=false", "must admit the nodes"),
     ],
 )
@@ -130,79 +119,85 @@ def test_wrong_value_is_refused(values, cause):
     assert done.returncode != 0 and cause in done.stderr
 
 
-@pytest.mark.parametrize("files", [["recommended"], ["recommended", "production"]], ids="-".join)
-def test_recommended_values_are_refused_unless_they_follow_the_production_values(files):
-    done = run("helm", "template", CHART, *(f"--values={CHART}/values-{name}.yaml" for name in files))
-    assert done.returncode != 0 and "must follow values-production.yaml" in done.stderr
-
-
-@pytest.mark.parametrize(
-    "values",
-    [
-        "mount.exampleReader=true,global.imagePullSecrets={other},mount.options=null",
-        "mount.enabled=false,server.replicas=1,server.observers=2,server.storage.className=fast",
-        "server.enabled=false,mount.hosts=zk/app,mount.loginSecret=login",
-        "mount.options={acl=auth::cdrwa,gid=5},volumes[0].path=/a,volumes[0].namespace=yes,volumes[0].claim=1e3",
-    ],
-)
-def test_values_of_the_last_release_give_its_objects(previous, reused, values):
-    arguments = ["--namespace=infra", "--api-versions=apps/v1/DaemonSet", f"--set={PREVIOUS_IMAGES},{values}"]
-    assert render(*arguments) == render(*arguments, chart=reused) == render(*arguments, chart=previous)
-
-
-@pytest.mark.parametrize("version", ["1.30.0", "1.33.4-gke.1", "1.34.0"])
 @pytest.mark.parametrize(
     "files, values",
     [
-        ([], ""),
-        ([], "server.replicas=5,server.observers=1,server.previousReplicas=3,server.configuration.reconfigEnabled=true"),
         (["values-production.yaml"], "metrics.serviceMonitor.enabled=true,tls.client.auth=need"),
         (["values-production.yaml", "../application/values.yaml"], "diagnosticMode.enabled=true"),
-        (["values-production.yaml", "values-transition.yaml"], ""),
+        (["values-*.yaml"], ""),
+        ([], "server.replicas=5,server.observers=1,server.previousReplicas=3,server.configuration.reconfigEnabled=true"),
+        ([], "mount.exampleReader=true,global.imagePullSecrets={other},mount.options=null"),
+        ([], "mount.enabled=false,server.replicas=1,server.observers=2,server.storage.className=fast"),
+        ([], "server.enabled=false,mount.hosts=zk/app,mount.loginSecret=login"),
+        ([], "mount.options={acl=auth::cdrwa,gid=5},volumes[0].path=/a,volumes[0].namespace=yes,volumes[0].claim=1e3,keepVolumes=true"),
     ],
 )
-def test_values_files_of_the_last_release_give_its_objects(previous, reused, version, files, values):
-    """Either release's copy of a file must do so. No difference is allowed, since even a restart can cut off a client."""
+def test_values_of_the_last_release_keep_its_objects_and_their_immutable_fields(previous, files, values):
+    arguments = [f"--values={file}" for pattern in files for file in sorted(previous.glob(pattern))]
+    assert len(arguments) >= len(files)
 
-    def render_with(chart, source):
-        arguments = [f"--kube-version={version}", "--api-versions=apps/v1/DaemonSet", f"--set={PREVIOUS_IMAGES},{values}"]
-        return render(*arguments, *(f"--values={source}/{name}" for name in files), chart=chart)
+    def describe(chart):
+        objects = render(*arguments, "--namespace=infra", f"--set={values}", chart=chart)
+        found = [item for document in objects.values() for item in document.get("items", [document])]
+        fields = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy", "hostPath", "volumeName")
+        return {(item["kind"], item["metadata"]["name"]): [item["spec"].get(field) for field in fields] for item in found}
 
-    expected = render_with(previous, previous)
-    for chart in (CHART, reused):
-        for source in (previous, CHART):
-            assert render_with(chart, source) == expected
+    before, after = describe(previous), describe(CHART)
+    assert {name: after.get(name) for name in before} == before
 
 
-def test_recommended_values_do_not_depend_on_the_cluster_or_on_new_defaults(reused):
-    arguments = [*EVERY_OBJECT, RECOMMENDED, f"--set={PREVIOUS_IMAGES}"]
-    objects = render(*arguments, "--kube-version=1.33.0")
-    assert objects == render(*arguments, "--kube-version=1.34.0") == render(*arguments, chart=reused)
-    assert "strictMembership" not in json.dumps(objects)
+def test_other_defaults_are_refused(previous, tmp_path):
+    """--reuse-values replaces the chart's defaults with those of the installed chart. If this fails, raise defaultsRevision."""
+    chart = shutil.copytree(REPO / CHART, tmp_path / "chart")
+    own, last = (yaml.safe_load((source / "values.yaml").read_text()) for source in (chart, previous))
+    oldest = {section: {key: own[section][key] for key in keys} for section, keys in REQUIRED_KEYS.items()}
+    for defaults in (last, oldest, own):
+        (chart / "values.yaml").write_text(json.dumps(defaults))
+        assert ("with --reset-then-reuse-values" in run("helm", "template", chart).stderr) == (defaults != own)
+
+
+def test_the_objects_do_not_depend_on_the_clusters_version():
+    assert render(*EVERY_OBJECT, "--kube-version=1.33.0") == render(*EVERY_OBJECT, "--kube-version=1.34.0")
+
+
+def read_variables(*arguments):
+    return {variable["name"]: variable.get("value") for variable in container_of(render(*arguments)["StatefulSet/zk"])["env"]}
 
 
 @pytest.mark.parametrize(
     "files, key", [([], "clientPort"), ([PRODUCTION], "secureClientPort"), ([PRODUCTION, TRANSITION], "clientPort")]
 )
 def test_hidden_members_have_their_client_port_in_a_key(files, key):
-    servers = render(*files, "--set=server.hideMembers=true,server.observers=1")["StatefulSet/zk"]
-    variables = {variable["name"]: variable.get("value") for variable in container_of(servers)["env"]}
+    variables = read_variables(*files, "--set=server.observers=1")
     assert ";" not in variables["ZOO_SERVERS"] and variables["ZOO_SERVERS"].endswith(":3888:observer")
     assert [line for line in variables["ZOO_CFG_EXTRA"].split() if line.endswith("=2181")] == [f"{key}=2181"]
 
 
+@pytest.mark.parametrize(
+    "values",
+    [
+        "server.hideMembers=false",
+        "server.configuration.reconfigEnabled=true",
+        "server.extraEnvVars[0].name=ZOO_RECONFIG_ENABLED,server.extraEnvVars[0].value=yes",
+    ],
+)
+def test_members_keep_their_client_ports_for_reconfig(values):
+    variables = read_variables(f"--set={values}")
+    assert variables["ZOO_SERVERS"].count(";2181") == 3 and "clientPort" not in variables["ZOO_CFG_EXTRA"]
+
+
 def test_the_shutdown_delay_outlasts_a_dns_cache_except_for_a_sole_member():
     def delay_and_grace_period(*arguments):
-        pod = pod_of(render(PRODUCTION, RECOMMENDED, *arguments)["StatefulSet/zk"])
+        pod = pod_of(render(*arguments)["StatefulSet/zk"])
         return container_of(pod)["lifecycle"]["preStop"]["exec"]["command"], pod["spec"].get("terminationGracePeriodSeconds")
 
     assert delay_and_grace_period() == (["sleep", "40"], 65)
     assert delay_and_grace_period("--set=server.replicas=1") == (["sleep", "5"], None)
 
 
-def test_only_the_recommended_values_keep_the_pods_of_a_test():
-    for files, policy in (([], "before-hook-creation,hook-succeeded"), ([RECOMMENDED], "before-hook-creation")):
-        objects = render(*EVERY_OBJECT, *files)
+def test_the_pods_of_a_test_are_kept_by_default():
+    for values, policy in (("", "before-hook-creation"), ("tests.keepPods=false", "before-hook-creation,hook-succeeded")):
+        objects = render("--api-versions=apps/v1/DaemonSet", f"--set={values}")
         for name in ("Pod/zk-test", "Pod/zkfs-test"):
             assert objects[name]["metadata"]["annotations"]["helm.sh/hook-delete-policy"] == policy
 
@@ -231,16 +226,12 @@ def test_the_owner_in_the_options_takes_precedence():
     assert mount_options(mount={"uid": 5000, "options": ["uid=6000"]}) == ["uid=6000"]
 
 
-def test_absent_keys_have_their_defaults(reused):
-    arguments = [*EVERY_OBJECT, APPLICATION, f"--set={PREVIOUS_IMAGES}"]
-    assert render(*arguments, chart=reused) == render(*arguments)
+@pytest.mark.parametrize("key", ["enabled", "setNamespace"], ids=["the condition of a dependency", "a name for the default"])
+def test_an_inert_value_is_accepted(key):
+    assert render(**{key: True}) == render()
 
 
-def test_the_condition_of_a_dependency_is_accepted():
-    assert render(enabled=True) == render()
-
-
-@pytest.mark.parametrize("files", [[APPLICATION], [PRODUCTION], [PRODUCTION, RECOMMENDED], [PRODUCTION, TRANSITION]])
+@pytest.mark.parametrize("files", [[APPLICATION], [PRODUCTION], [PRODUCTION, TRANSITION]])
 def test_no_file_of_the_guide_drops_or_widens_an_acl(tmp_path, files):
     (tmp_path / "first").write_text("mount: {options: ['acl=sasl:bob:cdrwa']}")
     assert [option for option in mount_options("-f", tmp_path / "first", *files) if "acl" in option] == ["acl=sasl:bob:cdrwa"]
@@ -263,7 +254,7 @@ def test_nodes_get_the_private_key_only_if_they_need_it():
 
 def test_configuration_is_literal():
     keys = {"jute.maxbuffer": 4194304, "superUser": r"a\, $(B)", "audit.enable": False, "tickTime": None}
-    value = r"audit.enable=false jute.maxbuffer=4194304 superUser=a\\,\u0020\u0024(B)"
+    value = r"audit.enable=false clientPort=2181 jute.maxbuffer=4194304 strictMembership=true superUser=a\\,\u0020\u0024(B)"
     assert {"name": "ZOO_CFG_EXTRA", "value": value} in container_of(render(server={"configuration": keys})["StatefulSet/zk"])["env"]
 
 
@@ -323,10 +314,10 @@ def test_service_monitor_leads_to_the_servers():
 
 def test_notes_warn_until_the_values_are_those_of_production():
     by_default, in_transition = warnings(APPLICATION), warnings(PRODUCTION, TRANSITION)
-    for text in ("share a node", "no backups", "another release", "keepVolumes"):
+    for text in ("share a node", "no backups"):
         assert text in by_default and text not in in_transition
-    for text in ("no login", "without TLS", "copy the whole tree", "Curator"):
+    for text in ("no login", "without TLS", "copy the whole tree"):
         assert text in by_default and text in in_transition
     assert "no ACL" in warnings("--set=mount.loginSecret=login")
-    assert "Curator" not in warnings(PRODUCTION, RECOMMENDED, TRANSITION)
-    assert warnings(PRODUCTION, APPLICATION) == warnings(PRODUCTION, RECOMMENDED, APPLICATION) == ""
+    assert "Curator" in warnings("--set=server.configuration.reconfigEnabled=true") and "Curator" not in by_default + in_transition
+    assert warnings(PRODUCTION, APPLICATION) == ""

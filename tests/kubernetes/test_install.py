@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The guide's ways to install the chart without the production values, and what an uninstall leaves."""
 import pytest
-from node import CHART
+from node import CHART, UPGRADE
 
 pytestmark = pytest.mark.xdist_group("mount")
 
@@ -45,7 +45,7 @@ def test_a_claim_in_use_survives_a_reinstall(node):
 
 
 def test_a_withdrawn_claim_is_deleted(node):
-    node.sh(f"helm upgrade zkfs {CHART} --reuse-values --set-json 'volumes=[]'")
+    node.sh(f"{UPGRADE} --set-json 'volumes=[]'")
     assert ["deletionTimestamp" in found["metadata"] for found in node.get("-n web pvc/tree pv/zkfs.web.tree")["items"]] == [True, True]
     assert "web/tree is being deleted" in node.sh(f"helm uninstall zkfs; helm install zkfs {CHART} -f values --dry-run=server")
     node.sh("kubectl delete namespace infra --wait=false")

@@ -4,7 +4,7 @@
 The first test omits the guide's `db.autocreate`, which shows that these steps put the write at risk.
 """
 import pytest
-from node import CHART, read_guide, wait_for
+from node import CHART, SHORT_DELAY, UPGRADE, read_guide, wait_for
 
 pytestmark = pytest.mark.xdist_group("short")
 
@@ -14,7 +14,7 @@ PROTECTION = 'server: {configuration: {db.autocreate: "false"}}'
 
 @pytest.fixture(scope="module", autouse=True)
 def release(node):
-    values = "mount.enabled=false,server.resources.requests.cpu=100m"
+    values = f"mount.enabled=false,server.resources.requests.cpu=100m,{SHORT_DELAY}"
     node.sh(f"helm install zkfs {CHART} --wait --set {values}")
     node.zkcli("create /first")
 
@@ -79,7 +79,7 @@ def test_without_the_key_the_empty_server_votes_and_the_write_is_lost(node):
 
 
 def test_with_the_key_the_empty_server_waits_and_the_write_is_kept(node):
-    node.sh(f"helm upgrade zkfs {CHART} --reuse-values -f -", PROTECTION)
+    node.sh(f"{UPGRADE} -f -", PROTECTION)
     node.sh("kubectl rollout status statefulset/zk")
     lose_volume(node, "/kept")
     assert not serves(node, "zk-1")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The manifests are applied over those of the last release, which run its mount. test_production.py upgrades its servers."""
+"""The manifests are applied over those of the last release, which run its programs."""
 import re
 
 import pytest
@@ -9,9 +9,9 @@ pytestmark = pytest.mark.xdist_group("mount")
 
 
 def test_upgrade_keeps_objects_and_data(node):
-    for name, tag in (("zkserver", RELEASE), ("zkfs", "previous")):
+    for name in ("zkserver", "zkfs"):
         manifest = (node.home / f"previous/examples/kubernetes/{name}.yaml").read_text()
-        node.sh("kubectl apply -f -", re.sub(rf"image: {name}:.*", f"image: {name}:{tag}", manifest))
+        node.sh("kubectl apply -f -", re.sub(rf"image: {name}:.*", f"image: {name}:previous", manifest))
     node.sh(ROLLED_OUT)
     node.wait_to_see("state connected", "cat /run/zkfs/tree/.zk/session")
     node.sh("mkdir /run/zkfs/tree/config; echo 8000 >/run/zkfs/tree/config/port")

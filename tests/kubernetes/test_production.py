@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release of the last chart moves to the production values, changes a password, loses nodes, and is rebuilt from a backup.
+"""A release with the defaults moves to the production values, changes a password, loses nodes, and is rebuilt from a backup.
 
 Meanwhile an application on node1 saves, watches and holds a lock and a service, and a job runs under `zkfsctl lock`.
 """
 import re
 
 import pytest
-from node import AVAILABLE, CHART, CLAIM, NODES, OBJECTS, PREVIOUS_CHART, PREVIOUS_IMAGES, RELEASE, ROLLED_OUT
-from node import read_functions, read_guide, wait_for
+from application import APPLICATION, WEB, Application
+from node import AVAILABLE, CHART, NODES, OBJECTS, ROLLED_OUT, SHORT_DELAY, UPGRADE, read_functions, read_guide, wait_for
 
 pytestmark = pytest.mark.xdist_group("mount")
 
@@ -15,33 +15,16 @@ SECRETS, INSTALL = read_guide()["Install"]
 OFFER, REQUIRE = read_guide()["Secure a running release"]
 BACK_UP, LIST, FETCH, RESTORE = read_guide()["Back up and restore"]
 SWITCH_USER, RETIRE_PASSWORD = read_guide()["Change a password"]
-WEB = "/run/zkfs/tree/apps/web"
 TLS = "-server zk -o tls,tls_ca=/tls/client/ca.pem"
 BOTH_USERS = ["'sasl,'zkfs", ":", "cdrwa", "'sasl,'zkfs2", ":", "cdrwa"]
 # These ids are like those that OpenShift assigns.
 OWN_IDS = "server.runAsUser=1000660000,server.runAsGroup=,server.fsGroup=1000660000"
 
 
-class Application:
-    def __init__(self, node):
-        secrets = {name: {"secret": {"secretName": f"zk-{name}"}} for name in ("logins", "tls")}
-        self.holder = node.start("holder", volumes={"zk": CLAIM, **secrets}, groups=[2181])
-        self.ephemerals = self.holder()["ephemerals"]
-        assert "holder" in self.ephemerals and len(self.ephemerals) > 1
-
-    def noticed_nothing(self):
-        assert self.holder() == {"ephemerals": self.ephemerals, "missing": [], "failures": []}
-
-
 @pytest.fixture(scope="module")
 def application(node):
     node.sh(SECRETS)
-    # The delay would add 35 s for each restarted pod, and Kubernetes 1.34 pauses by itself. test_restart.py keeps the delay.
-    node.sh(f"sed -i /shutdownDelay/d {CHART}/values-recommended.yaml")
-    values = f"-f {PREVIOUS_CHART}/../application/values.yaml --set {PREVIOUS_IMAGES},volumes[0].namespace=default"
-    node.sh(f"helm install zkfs {PREVIOUS_CHART} {values}; {ROLLED_OUT}")
-    node.wait_to_see("state connected", "cat /run/zkfs/tree/.zk/session")
-    node.sh(f"mkdir -p {WEB}; for name in port job draft; do printf 8000 >{WEB}/$name; done")
+    node.sh(f"helm install zkfs {CHART} {APPLICATION},{SHORT_DELAY}; {ROLLED_OUT}")
     return Application(node)
 
 
@@ -74,16 +57,16 @@ def locate_servers(node):
 def test_unchanged_values_restart_nothing(node, application):
     objects = node.sh(f"{OBJECTS},controllerrevisions,pods")
     node.sh("helm get values zkfs -o yaml >values")
-    for values in ("--reuse-values", "-f values"):
+    for values in ("--reset-then-reuse-values", "--reuse-values", "-f values"):
         node.sh(f"helm upgrade zkfs {CHART} {values}; {ROLLED_OUT}")
         assert node.sh(f"{OBJECTS},controllerrevisions,pods") == objects
     node.sh("helm rollback zkfs 1")
     application.noticed_nothing()
 
 
-def test_new_images_and_production_values_without_an_outage(node, application):
+def test_production_values_without_an_outage(node, application):
     objects, writer = node.sh(OBJECTS), node.start("writer")
-    node.sh(OFFER.replace("step -f", f"step --set server.image=zkserver:{RELEASE},mount.image=zkfs:{RELEASE} -f"))
+    node.sh(OFFER)
     report = writer()
     assert (report["missing"], report["lost_sessions"]) == ([], 0)
     node.sh("kubectl delete pod writer")
@@ -127,7 +110,8 @@ def test_a_new_password_fails_no_write_and_ends_no_lock(node, application):
 
 def test_a_second_mount_is_refused(node, application):
     values = "-n staging --set server.enabled=false,mount.hosts=zk"
-    for command in (f"helm install zkfs {CHART} --create-namespace {values}", f"helm template {PREVIOUS_CHART} {values} | kubectl -n staging apply -f -"):
+    node.sh("kubectl create namespace staging")
+    for command in (f"helm install zkfs {CHART} {values}", f"helm template {CHART} {values},mount.exclusive=false | kubectl -n staging apply -f -"):
         assert "default has the mount" in node.refusal(command)
 
 
@@ -180,7 +164,7 @@ def test_a_new_release_is_restored_from_the_backup(node, application):
     accounts = "server.serviceAccountName=servers,mount.serviceAccountName=mounts"
     # The old mounts may have looked up the Service after its deletion, and the DNS cache keeps that answer for 30 s.
     await_name = "until getent ahostsv4 zk.default.svc.cluster.local; do sleep 1; done"
-    output = node.sh(INSTALL.replace("--wait", f"--wait --set backup.suspend=true,{OWN_IDS},{accounts}; {await_name}"))
+    output = node.sh(INSTALL.replace("--wait", f"--wait --set backup.suspend=true,{OWN_IDS},{accounts},{SHORT_DELAY}; {await_name}"))
     assert output.count("POD LOGS") == 2
     assert node.sh("kubectl exec zk-0 -- stat -c %u /data/strictMembership") == "1000660000"
     assert (output.count(":participant"), output.count("Succeeded"), output.count("WARNING")) == (3, 2, 1)
@@ -208,8 +192,8 @@ def test_the_mount_keeps_an_identity_of_its_own(node, application):
 def test_a_growth_without_nodes_is_undone(node, application):
     node.sh(AVAILABLE)
     servers = node.sh("kubectl get pods zk-{0,1,2} -o jsonpath='{..uid}'")
-    assert "by two at a time" in node.refusal(f"helm upgrade zkfs {CHART} --reuse-values --set server.replicas=7")
+    assert "by two at a time" in node.refusal(f"{UPGRADE} --set server.replicas=7")
     node.upgrade("server.replicas=5")
-    assert "helm rollback --no-hooks zkfs" in node.refusal(f"helm upgrade zkfs {CHART} --reuse-values --set server.replicas=3")
+    assert "helm rollback --no-hooks zkfs" in node.refusal(f"{UPGRADE} --set server.replicas=3")
     node.sh(f"helm rollback --no-hooks zkfs; {ROLLED_OUT}")
     assert node.sh("kubectl get pods zk-{0,1,2} -o jsonpath='{..uid}'") == servers

@@ -1,25 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release of the last chart gets the two values for rolling restarts, and restarts under twenty writers and Curator.
+"""A release of the last chart is upgraded, and restarts under twenty writers and Curator.
 
 These tests are also meant for Kubernetes before 1.34, which does not pause between two pods.
 """
-import json
 from datetime import datetime, timedelta
 
 import pytest
 from curator import share_java, start_curator
-from node import AVAILABLE, CHART, PREVIOUS_CHART, RELEASE, read_guide, wait_for
+from node import AVAILABLE, PREVIOUS_CHART, RELEASE, UPGRADE, wait_for
 from scaling import check
 
 pytestmark = pytest.mark.xdist_group("short")
 
-(TURN_ON,) = read_guide()["Turn on the shutdown delay"]
 DNS_CACHE = timedelta(seconds=30)
 
 
 @pytest.fixture(scope="module")
 def writer(cluster, node):
-    values = f"mount.enabled=false,server.resources.requests.cpu=100m,server.image=zkserver:{RELEASE}"
+    # A delay only affects the pods that were created with it.
+    values = f"mount.enabled=false,server.resources.requests.cpu=100m,server.image=zkserver:{RELEASE},server.shutdownDelay=40"
     # Without this key, a new server waits for its own name in the cluster's only DNS cache, which hides a missing pause.
     node.sh(f"helm install zkfs {PREVIOUS_CHART} --wait --set {values},server.configuration.quorumListenOnAllIPs=true")
     share_java(cluster)
@@ -41,18 +40,12 @@ def read_condition(pod, kind):
     return next(condition for condition in pod["status"]["conditions"] if condition["type"] == kind)
 
 
-def test_the_notes_name_the_values_that_the_release_lacks(node, writer):
-    notes = node.sh(f"helm upgrade zkfs {CHART} --reuse-values --dry-run=server").partition("NOTES:")[2]
-    is_old = int(json.loads(node.sh("kubectl version -o json"))["serverVersion"]["minor"]) < 34
-    assert "server.hideMembers" in notes and ("server.shutdownDelay" in notes) == is_old
-
-
-def test_the_values_are_turned_on_without_an_outage(node, writer):
+def test_the_members_are_hidden_without_an_outage(node, writer):
     curator = start_curator(node, "neighbour", node.namespace)
     # These are the names that a client in another namespace could not resolve.
     wait_for("Curator adopts the members' names", lambda: "zk-0.zk-members:2181" in curator()["address"])
     owners = curator()["owners"]
-    node.sh(TURN_ON.replace("--reuse-values", "--reuse-values --set server.hideMembers=true"))
+    node.sh(f"{UPGRADE}; kubectl rollout status statefulset/zk")
     check_rollout(node, writer)
     assert len(owners) == 1 and curator().get("owners") == owners
     node.sh("kubectl delete pod neighbour")

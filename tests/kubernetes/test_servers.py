@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from node import CHART, wait_for
+from node import UPGRADE, wait_for
 from scaling import SCALE, STEPS, check, start_sole_server
 
 pytestmark = pytest.mark.xdist_group("long")
@@ -45,7 +45,7 @@ def test_a_pod_without_a_line_stores_no_id(node, writer):
     files = [node.root / "volumes" / claim["spec"]["volumeName"][1:] / "myid" for claim in node.get("pvc")["items"]]
     assert [file.exists() and file.read_text() for file in files] == ["1\n", "2\n", "3\n", False]
     # kubectl now owns the field, so Helm has to take it back.
-    node.sh(f"helm upgrade zkfs {CHART} --reuse-values --force-conflicts")
+    node.sh(f"{UPGRADE} --force-conflicts")
     wait_for("three pods", lambda: node.get("statefulset/zk")["status"]["replicas"] == 3)
 
 

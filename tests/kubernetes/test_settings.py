@@ -3,12 +3,12 @@
 import re
 
 import pytest
-from node import CHART, OBJECTS, PREVIOUS_CHART, RELEASE, read_functions, read_guide
+from node import CHART, OBJECTS, PREVIOUS_CHART, RELEASE, SHORT_DELAY, UPGRADE, read_functions, read_guide
 from scaling import grow_beside_a_frozen_server
 
 pytestmark = pytest.mark.xdist_group("short")
 
-SERVERS = f"--set mount.enabled=false,server.resources.requests.cpu=100m,server.image=zkserver:{RELEASE}"
+SERVERS = f"--set mount.enabled=false,server.resources.requests.cpu=100m,server.image=zkserver:{RELEASE},{SHORT_DELAY}"
 SECURITY = """
 auth:
   quorum: {enabled: true, existingSecret: members, serverUsers: member, learnerUser: member}
@@ -17,7 +17,6 @@ tls:
   quorum: {enabled: true, existingSecret: zk-tls}
 server:
   configuration: {admin.forceHttps: true, admin.serverPort: 8443}
-tests: {enabled: true}
 """
 ZKCLI = "zkcli -server zk -o tls,tls_ca=/tls/client/ca.pem"
 
@@ -31,10 +30,10 @@ def test_an_installer_needs_no_more_rights_than_for_the_last_release(node):
         kubectl rollout status statefulset/zk"""
     )
     node.zkcli("create /port 8000")
-    objects = node.sh(f"{OBJECTS},controllerrevisions")
-    for values in ("--reuse-values", f"{SERVERS},server.replicas=1"):
-        node.sh(f"helm --kube-as-user=installer upgrade zkfs {CHART} {values}")
-    assert node.sh(f"{OBJECTS},controllerrevisions") == objects
+    objects = node.sh(OBJECTS)
+    for values in ("--reset-then-reuse-values", f"{SERVERS},server.replicas=1"):
+        node.sh(f"helm --kube-as-user=installer upgrade zkfs {CHART} {values}; kubectl rollout status statefulset/zk")
+    assert (node.sh(OBJECTS), node.zkcli("get /port")) == (objects, "8000")
 
 
 def test_more_servers_on_the_claim_of_an_earlier_release(node):
@@ -68,6 +67,9 @@ def test_a_release_with_one_user_gets_the_second(node):
     node.sh(f"helm install zkfs {PREVIOUS_CHART} -f {PREVIOUS_CHART}/values-production.yaml --wait {SERVERS},server.replicas=1")
     functions = read_functions("Install") + read_functions("Change a password")
     node.sh(functions + "zk setAcl / auth::cdrwa; zk create /apps '' auth::cdrwa; zk create /apps/port 8000 auth::cdrwa")
+    assert "Add the second user" in node.refusal(f"{UPGRADE} -f {CHART}/values-production.yaml")
+    node.sh(f"{UPGRADE}; kubectl rollout status statefulset/zk")
+    assert node.sh(functions + "zk get /apps/port") == "8000"
     # This release has no mount. The servers' restart makes their zkcli log in as the second user.
     script = "".join(read_guide()["Add the second user"] + read_guide()["Change a password"])
     node.sh(functions + re.sub(r"kubectl rollout \w+ daemonset/zkfs", "true", script))

@@ -1,5 +1,4 @@
 # For three nodes or more. Create the Secrets and the claim first: docs/kubernetes.md.
-# A new installation adds values-recommended.yaml after this file.
 server:
   podAntiAffinityPreset: hard
   zoneSpreadPreset: soft
@@ -12,11 +11,12 @@ server:
 
 mount:
   sessionTimeout: 30
-  acl: ["auth::cdrwa"]
-  exclusive: true
+  # If the mount has a login of its own, such as mount.loginSecret, add "auth::cdrwa" to this list.
+  acl: ["sasl:zkfs:cdrwa", "sasl:zkfs2:cdrwa"]
 
+# Two users take turns, so that you can change the password of the user that no client is using.
 auth:
-  client: {enabled: true, existingSecret: zk-logins, serverUsers: zkfs, clientUser: zkfs}
+  client: {enabled: true, existingSecret: zk-logins, serverUsers: "zkfs,zkfs2", existingSecretClientUserKey: client-user}
 
 # The members identify each other by their certificates.
 tls:
@@ -27,7 +27,3 @@ tls:
 networkPolicy: {enabled: true}
 
 backup: {enabled: true, existingClaim: zk-backups}
-
-tests: {enabled: true}
-keepVolumes: true
-setNamespace: true

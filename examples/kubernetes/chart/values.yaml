@@ -1,4 +1,4 @@
-# These defaults suit a trial. For production, start from values-production.yaml, values-recommended.yaml and docs/kubernetes.md.
+# Logins, TLS, backups and a node for each server need your input: see values-production.yaml and docs/kubernetes.md.
 server:
   enabled: true
   image: zkserver:0.9.0
@@ -16,13 +16,15 @@ server:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
   # Keys of zoo.cfg(5), such as {maxClientCnxns: 200, jute.maxbuffer: 4194304}. Quote "yes" and "no". A change rolls the servers.
-  configuration: {}
+  configuration:
+    # A member refuses to serve apart from its ensemble.
+    strictMembership: true
   # Leaves the client port out of /zookeeper/config. Otherwise Curator replaces its address with the members' names from that
-  # znode, which resolve only in this namespace. This value cannot be combined with reconfigEnabled. A change rolls the servers.
-  hideMembers: false
-  # The seconds for which a server keeps running after its pod was deleted. With 40, DNS caches learn the address of the pod that
-  # was replaced before it. Kubernetes before 1.34 needs that for a rolling restart. A sole member always waits 5 s.
-  shutdownDelay: 5
+  # znode, which resolve only in this namespace. With reconfigEnabled, this value has no effect. A change rolls the servers.
+  hideMembers: true
+  # The seconds for which a server keeps running after its pod was deleted. Meanwhile DNS caches learn the address of the pod
+  # that was replaced before it, so allow their lifetime plus 10 s. From Kubernetes 1.34 on, 5 is enough. A sole member waits 5 s.
+  shutdownDelay: 40
   # The ids of the servers' pods, and of the pods for backups, tests and rollbacks. "" leaves an id to the platform, as OpenShift
   # requires. The pods read their volumes and certificates through fsGroup. Choose the ids when you install the chart.
   runAsUser: 1000
@@ -69,7 +71,7 @@ mount:
   # Adds the pod `reader`, which shows how to use the whole tree.
   exampleReader: false
   # Makes the cluster refuse a second release with the mount. Needs Kubernetes 1.30, and the right to create a ValidatingAdmissionPolicy.
-  exclusive: false
+  exclusive: true
   # An existing ServiceAccount for the mount's pods and their test. On OpenShift, it must be allowed to run privileged pods.
   serviceAccountName: ""
   # Where the critical classes need a ResourceQuota, as on GKE, name a class of your own, or "" for none.
@@ -88,7 +90,7 @@ mount:
 # Subtrees to offer as claims, such as {path: /apps/web, namespace: web, claim: tree}. The namespace must exist.
 volumes: []
 # `helm uninstall` leaves these claims for the next release of that name. Removing an entry still deletes its claim.
-keepVolumes: false
+keepVolumes: true
 
 # Required SASL logins. Users and their passwords are comma-separated lists; a password has no space, comma or semicolon.
 # A running release takes several steps to turn on auth or tls: see "Secure a running release" in docs/kubernetes.md.
@@ -138,7 +140,7 @@ backup:
   suspend: false
   # Deletes each job and its log this long after the job has finished. With "", the last three successful jobs and the last failed
   # job stay. The pods of finished jobs keep the claim data-zk-0 from being deleted.
-  ttlSecondsAfterFinished: ""
+  ttlSecondsAfterFinished: 7200
   podLabels: {}
   podAnnotations: {}
 
@@ -146,7 +148,8 @@ backup:
 diagnosticMode:
   enabled: false
 
-# Closes the admin port, and opens the members' ports only to members.
+# Closes the admin port, and opens the members' ports only to members. Policies add up, so if one of your own restricts the
+# client port, set allowExternal to false.
 networkPolicy:
   enabled: false
   # With false, clients must be in this namespace and have the label zk-client=true. Admit the mounts by an ipBlock of the nodes.
@@ -165,15 +168,16 @@ metrics:
 
 # `helm test` saves a value in this directory, reads it back and removes it: through the Service, and through one node's mount.
 tests:
-  enabled: false
+  enabled: true
   path: /
   # Keeps the pods of a successful test until the next test, as `helm test --logs` needs in Helm 3. `helm uninstall` leaves them.
-  keepPods: false
+  keepPods: true
 
 # Names of Secrets.
 imagePullSecrets: []
 # For all objects. Pods get the labels too. The label `app` is reserved, also in podLabels.
 commonLabels: {}
 commonAnnotations: {}
-# Writes the release's namespace into its objects, for `helm template -n NAMESPACE`. mount.exclusive implies it.
-setNamespace: false
+
+# Do not set this. It shows whether Helm has used these defaults, or those of an earlier chart.
+defaultsRevision: 1

@@ -312,14 +312,14 @@ def test_options_of_the_guide(bench, server, login, new_mount):
 
 
 def test_options_of_the_chart(bench, new_server, authority):
-    """Those of values-production.yaml and values-recommended.yaml, with the steps of docs/kubernetes.md."""
+    """Those of values-production.yaml, with the steps of docs/kubernetes.md."""
     jaas = bench.path("jaas.conf")
     jaas.write_text(sasl.section("Server", sasl.DIGEST, user_zkfs="secret", user_zkfs2="other"))
     port = free_port()
     stores = authority.stores("ssl", authority.folder / "server.pem")
     sasl.server_of(new_server, "zkserver", jaas, secureClientPort=port, ssl__clientAuth="none", **stores).start()
     login = [write_login(bench, "sasl:zkfs:secret"), "tls", f"tls_ca={authority.pem}"]
-    acl = json.loads(re.search(r"^  acl: (.*)", (REPO / "examples/kubernetes/chart/values-recommended.yaml").read_text(), re.M)[1])
+    acl = json.loads(re.search(r"^  acl: (.*)", (REPO / "examples/kubernetes/chart/values-production.yaml").read_text(), re.M)[1])
     bench.run([ZKCLI, "-server", f"localhost:{port}", "-o", ",".join(login), "setAcl", "/", ",".join(acl)])
     options = ["allow_other", f"cache_dir={bench.path('cache')}", *login, *(f"acl={entry}" for entry in acl), "session_timeout=30"]
     mount = Mount(bench, f"localhost:{port}", options=[*options, "direct_io"]).start()

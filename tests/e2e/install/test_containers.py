@@ -274,7 +274,7 @@ def test_logins_with_passwords(bench, container):
 
 POD = """
 mkdir conf data
-export ZOO_CONF_DIR=$PWD/conf ZOO_DATA_DIR=$PWD/data ZOO_SERVERS='{}'
+export ZOO_CONF_DIR=$PWD/conf ZOO_DATA_DIR=$PWD/data ZOO_SERVERS='{}' ZOO_CFG_EXTRA='{}'
 exec {} zkserver start-foreground
 """
 
@@ -287,10 +287,11 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
     manifest = (REPO / "examples/kubernetes/zkserver.yaml").read_text()
     members = " ".join(re.findall(r"server\.\d=\S+", manifest)).replace(".zk-members", "")
     assert len(members.split()) == 3
+    (keys,) = re.findall(r'ZOO_CFG_EXTRA, value: "(.*)"', manifest)
     pods = []
     for name in names:
         begin = bench.path(f"{name}.sh")
-        begin.write_text(POD.format(members, ENTRYPOINT))
+        begin.write_text(POD.format(members, keys, ENTRYPOINT))
         shell = ["sh", "-c", 'exec "$@" <"$0"', begin, *machines.shell(name)]
         pods.append(bench.spawn(shell, name, env=Machines.ENVIRONMENT))
     client = network["zk-0"].prefix
@@ -302,7 +303,7 @@ def test_pods_of_the_example_are_an_ensemble(bench, new_network):
             ignoring=[AssertionError],
         )
     shown = bench.run([*client, ZKCLI, "-server", f"{address}:2181", "config"]).stdout
-    assert "server.1=zk-0:2888:3888:participant;0.0.0.0:2181" in shown
+    assert "server.1=zk-0:2888:3888:participant" in shown.split()
     for pid in bench.pids_of("zkserver"):
         os.kill(pid, signal.SIGTERM)
     assert [pod.wait() for pod in pods] == [0, 0, 0]

@@ -90,15 +90,10 @@ def test_set_ups_of_the_guide_have_no_findings(bench, check, config, disk):
     assert_silent(disk / "ensemble/zoo2.cfg")
 
 
-def test_the_chart_as_the_guide_installs_it_has_no_findings(bench, findings, disk):
-    """The variables are those of the rendered chart, and the key in the guide's values file becomes ZOO_CFG_EXTRA."""
+def test_the_charts_defaults_have_no_findings(bench, findings, disk):
     manifest = (REPO / "examples/kubernetes/zkserver.yaml").read_text()
     variables = dict(re.findall(r'\{name: (ZOO_\w+), value: "?([^"}]*)', manifest))
     variables["ZOO_SERVERS"] = " ".join(re.findall(r"server\.\d=\S+", manifest))
-    (_, prepare), (_, install) = read_blocks("docs/kubernetes.md")[:2]
-    file, key, value = re.search(r"cat >(\S+) <<END\nserver:\n  configuration:\n    (\w+): (\w+)\nEND", prepare).groups()
-    assert f" -f {file} " in install
-    variables["ZOO_CFG_EXTRA"] = f"{key}={value}"
     variables.update(ZOO_CONF_DIR=bench.folder, ZOO_DATA_DIR=disk, ZOO_DATA_LOG_DIR=disk, PATH=f"{BIN}:/usr/bin:/bin")
     bench.run([REPO / "containers/zkserver-entrypoint", "zkserver", "version"], env={k: str(v) for k, v in variables.items()})
     assert "server.3=zk-2.zk-members" in bench.path("zoo.cfg").read_text()

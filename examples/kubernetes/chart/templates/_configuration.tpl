@@ -21,21 +21,21 @@
     {{- /* New members wait for the data, even if they are a majority and cannot reach the old ones. */}}
     {{- $_ := set $keys "db.autocreate" "false" }}
   {{- end }}
-  {{- if ((.Values.tls).client).enabled }}
+  {{- if .Values.tls.client.enabled }}
     {{- $keys = merge $keys (dict
           "ssl.keyStore.location" "/tls/client/keystore.pem"
           "ssl.trustStore.location" "/tls/client/ca.pem"
-          "ssl.clientAuth" (.Values.tls.client.auth | default "none")
+          "ssl.clientAuth" .Values.tls.client.auth
           "client.certReload" "true") }}
   {{- end }}
-  {{- if ((.Values.tls).quorum).enabled }}
+  {{- if .Values.tls.quorum.enabled }}
     {{- $keys = merge $keys (dict
           "sslQuorum" "true"
           "ssl.quorum.keyStore.location" "/tls/quorum/keystore.pem"
           "ssl.quorum.trustStore.location" "/tls/quorum/ca.pem"
           "sslQuorumReloadCertFiles" "true") }}
   {{- end }}
-  {{- if ((.Values.metrics).serviceMonitor).enabled }}
+  {{- if .Values.metrics.serviceMonitor.enabled }}
     {{- $keys = merge $keys (dict
           "metricsProvider.className" "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
           "metricsProvider.httpPort" "9141") }}
@@ -52,7 +52,16 @@
 {{- /* Renders "true" if port 2181 accepts only TLS. */ -}}
 {{- define "zkfs.isTlsOnly" }}
   {{- $keys := include "zkfs.configuration" . | fromJson }}
-  {{- if and ((.Values.tls).client).enabled (ne (get $keys "client.portUnification") "true") }}true{{ end }}
+  {{- if and .Values.tls.client.enabled (ne (get $keys "client.portUnification") "true") }}true{{ end }}
+{{- end }}
+
+{{- /* Renders "true" if the members' lines have no client port. reconfigEnabled needs that port in each line. */ -}}
+{{- define "zkfs.hidesMembers" }}
+  {{- $switches := list (get (include "zkfs.configuration" . | fromJson) "reconfigEnabled") }}
+  {{- range .Values.server.extraEnvVars }}
+    {{- if eq .name "ZOO_RECONFIG_ENABLED" }}{{ $switches = append $switches .value }}{{ end }}
+  {{- end }}
+  {{- if and .Values.server.hideMembers (not (regexMatch "(?i)\\b(true|yes|1)\\b" (join " " $switches))) }}true{{ end }}
 {{- end }}
 
 {{- /* The further keys of zoo.cfg as ZOO_CFG_EXTRA, in which spaces separate the lines and kubelet expands $(NAME). */ -}}

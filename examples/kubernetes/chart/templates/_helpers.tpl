@@ -1,8 +1,3 @@
-{{- /*
-`helm upgrade --reuse-values` takes the defaults of the installed chart, so any key that the schema does not require can be absent.
-Templates therefore write (.a).b for .a.b, and repeat each default that is not empty.
-*/ -}}
-
 {{- /* Those entries of a map that are not empty, as YAML. Takes (list MAP INDENT). */ -}}
 {{- define "zkfs.fields" }}
   {{- range $key, $value := first . }}
@@ -21,7 +16,7 @@ Templates therefore write (.a).b for .a.b, and repeat each default that is not e
 metadata:
   {{- include "zkfs.fields" (list (dict
         "name" .name
-        "namespace" (dig "namespace" (and (or $values.setNamespace $values.mount.exclusive) .root.Release.Namespace) .)
+        "namespace" (dig "namespace" .root.Release.Namespace .)
         "labels" (merge dict (.labels | default dict) ($values.commonLabels | default dict))
         "annotations" (merge dict (.annotations | default dict) ($values.commonAnnotations | default dict))) 2) }}
 {{- end }}
@@ -54,7 +49,7 @@ helm.sh/hook-output-log-policy: hook-failed
 {{- /* The ids in the securityContext of every pod that has the server's image. Takes (list SERVER-VALUES INDENT). */ -}}
 {{- define "zkfs.serverIds" }}
   {{- range $key := list "runAsUser" "runAsGroup" "fsGroup" }}
-    {{- $id := dig $key 1000 (first $) }}
+    {{- $id := get (first $) $key }}
     {{- if ne (toString $id) "" }}{{ printf "%s: %d" $key (int64 $id) | nindent (last $) }}{{ end }}
   {{- end }}
 {{- end }}
@@ -97,9 +92,9 @@ secret:
   secretName: {{ quote $tls.existingSecret }}
   defaultMode: 256 # 0400
   items:
-    - {key: {{ $tls.existingSecretTruststoreKey | default "ca.crt" | quote }}, path: ca.pem}
+    - {key: {{ $tls.existingSecretTruststoreKey | quote }}, path: ca.pem}
     {{- if last . }}
-    - {key: {{ $tls.existingSecretKeystoreKey | default "tls-combined.pem" | quote }}, path: keystore.pem}
+    - {key: {{ $tls.existingSecretKeystoreKey | quote }}, path: keystore.pem}
     {{- end }}
 {{- end }}
 
@@ -124,9 +119,9 @@ secret:
 {{- define "zkfs.zkcli" -}}
   {{- $values := (first .).Values -}}
   zkcli
-  {{- if (($values.auth).client).enabled }} -o {{ last . }}{{ end }}
-  {{- if (($values.tls).client).enabled }} -o tls,tls_ca=/tls/client/ca.pem
-    {{- if eq (toString $values.tls.client.auth) "need" }},tls_cert=/tls/client/keystore.pem{{ end }}
+  {{- if $values.auth.client.enabled }} -o {{ last . }}{{ end }}
+  {{- if $values.tls.client.enabled }} -o tls,tls_ca=/tls/client/ca.pem
+    {{- if eq $values.tls.client.auth "need" }},tls_cert=/tls/client/keystore.pem{{ end }}
   {{- end }}
 {{- end }}
 

@@ -1,12 +1,12 @@
-{{- if (.Values.backup).enabled }}
+{{- if .Values.backup.enabled }}
 {{- with .Values.backup }}
 # Runs beside zk-0, and requests a snapshot through the control socket on its volume. So it needs no login, and no data cross the network.
 apiVersion: batch/v1
 kind: CronJob
 {{ include "zkfs.metadata" (dict "root" $ "name" "zk-backup") }}
 spec:
-  schedule: {{ .schedule | default "0 * * * *" | quote }}
-  suspend: {{ or .suspend ($.Values.diagnosticMode).enabled false }}
+  schedule: {{ quote .schedule }}
+  suspend: {{ or .suspend $.Values.diagnosticMode.enabled false }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -47,7 +47,7 @@ spec:
                   dd if="$snapshot" of="$partial" bs=1M oflag=dsync status=none
                   mv -v "$partial" "zk-$(date -u +%Y%m%dT%H%M%SZ).snapshot"
                   sync .
-                  ls zk-????????T??????Z.snapshot | head -n -{{ .keep | default 48 | int }} | xargs -r rm -v
+                  ls zk-????????T??????Z.snapshot | head -n -{{ int .keep }} | xargs -r rm -v
               volumeMounts:
                 - {name: data, mountPath: /data}
                 - {name: backups, mountPath: /backups}

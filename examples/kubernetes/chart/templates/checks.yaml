@@ -10,20 +10,20 @@
   {{- fail "volumes need mount.enabled" }}
 {{- end }}
 
-{{- $client := (.Values.auth).client }}
-{{- $quorum := (.Values.auth).quorum }}
-{{- $userKey := empty ($client).existingSecretClientUserKey | ternary "clientUser" "existingSecretClientUserKey" }}
+{{- $client := .Values.auth.client }}
+{{- $quorum := .Values.auth.quorum }}
+{{- $userKey := empty $client.existingSecretClientUserKey | ternary "clientUser" "existingSecretClientUserKey" }}
 {{- /* Each section, whether it needs the servers, and the keys that it needs. */}}
 {{- range list
       (list "auth.client" $client false "existingSecret" $userKey)
       (list "auth.quorum" $quorum true "existingSecret" "learnerUser")
-      (list "tls.client" (.Values.tls).client false "existingSecret")
-      (list "tls.quorum" (.Values.tls).quorum true "existingSecret")
+      (list "tls.client" .Values.tls.client false "existingSecret")
+      (list "tls.quorum" .Values.tls.quorum true "existingSecret")
       (list "backup" .Values.backup true "existingClaim")
       (list "networkPolicy" .Values.networkPolicy true)
-      (list "metrics.serviceMonitor" (.Values.metrics).serviceMonitor true) }}
+      (list "metrics.serviceMonitor" .Values.metrics.serviceMonitor true) }}
   {{- $name := first . }}
-  {{- $section := index . 1 | default dict }}
+  {{- $section := index . 1 }}
   {{- if and $section.enabled (index . 2) (not $server.enabled) }}
     {{- fail (printf "%s.enabled needs server.enabled" $name) }}
   {{- end }}
@@ -34,19 +34,21 @@
   {{- end }}
 {{- end }}
 
-{{- $order := "values-recommended.yaml must follow values-production.yaml" }}
-{{- if and ($client).existingSecretClientUserKey (not $client.enabled) }}
-  {{- fail (print "auth.client.existingSecretClientUserKey needs auth.client.enabled; " $order) }}
-{{- else if and $server.enabled ($client).existingSecretClientUserKey (not (contains "," (toString $client.serverUsers))) }}
-  {{- fail (print "auth.client.existingSecretClientUserKey needs at least two auth.client.serverUsers; " $order) }}
-{{- else if and $server.enabled ($client).enabled (eq $userKey "clientUser") (not (has $client.clientUser (splitList "," (toString $client.serverUsers)))) }}
+{{- $readsUser := and $client.enabled $client.existingSecretClientUserKey }}
+{{- $logins := and $readsUser (lookup "v1" "Secret" .Release.Namespace $client.existingSecret) }}
+{{- $secondUser := "see \"Add the second user\" in docs/reference/chart.md" }}
+{{- if and $logins (not (hasKey ($logins.data | default dict) $readsUser)) }}
+  {{- fail (printf "the Secret %s lacks the key %s, which auth.client.existingSecretClientUserKey names: %s" $client.existingSecret $readsUser $secondUser) }}
+{{- else if and $server.enabled $readsUser (not (contains "," (toString $client.serverUsers))) }}
+  {{- fail (print "auth.client.existingSecretClientUserKey needs at least two auth.client.serverUsers: " $secondUser) }}
+{{- else if and $server.enabled $client.enabled (eq $userKey "clientUser") (not (has $client.clientUser (splitList "," (toString $client.serverUsers)))) }}
   {{- fail "auth.client.serverUsers must include auth.client.clientUser" }}
-{{- else if and ($quorum).enabled (not (has $quorum.learnerUser (splitList "," (toString $quorum.serverUsers)))) }}
+{{- else if and $quorum.enabled (not (has $quorum.learnerUser (splitList "," (toString $quorum.serverUsers)))) }}
   {{- fail "auth.quorum.serverUsers must include auth.quorum.learnerUser" }}
 {{- end }}
 
 {{- with .Values.networkPolicy }}
-  {{- if and .enabled $mount.enabled (not (dig "allowExternal" true .)) (not .extraIngress) }}
+  {{- if and .enabled $mount.enabled (not .allowExternal) (not .extraIngress) }}
     {{- fail "without networkPolicy.allowExternal, networkPolicy.extraIngress must admit the nodes' addresses, which the mounts use" }}
   {{- end }}
 {{- end }}
@@ -64,16 +66,6 @@
 {{- range $server.extraEnvVars }}
   {{- if has .name (list "ZOO_CFG_EXTRA" "ZOO_SERVERS" "ZOO_STANDALONE_ENABLED" "ZOO_DATA_DIR" "ZOO_DATA_LOG_DIR" "ZOO_AUTOPURGE_PURGEINTERVAL") }}
     {{- fail (printf "server.extraEnvVars: leave out %s, which the chart decides; keys of zoo.cfg go into server.configuration" .name) }}
-  {{- end }}
-{{- end }}
-
-{{- if and $server.enabled $server.hideMembers }}
-  {{- $switches := list (get (include "zkfs.configuration" . | fromJson) "reconfigEnabled") }}
-  {{- range $server.extraEnvVars }}
-    {{- if eq .name "ZOO_RECONFIG_ENABLED" }}{{ $switches = append $switches .value }}{{ end }}
-  {{- end }}
-  {{- if regexMatch "(?i)\\b(true|yes|1)\\b" (join " " $switches) }}
-    {{- fail "reconfigEnabled needs a client port in each member's line: set server.hideMembers=false" }}
   {{- end }}
 {{- end }}
 

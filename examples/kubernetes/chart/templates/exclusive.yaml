@@ -1,4 +1,10 @@
 {{- if and .Values.mount.enabled .Values.mount.exclusive }}
+{{- /* Helm would refuse the other release's policy too, but without saying what to do. */}}
+{{- $policy := lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" "zkfs-only-one-mount" }}
+{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-namespace" .Release.Namespace $policy }}
+{{- if ne $owner .Release.Namespace }}
+  {{- fail (printf "the release in the namespace %s has the mount of this cluster; set mount.enabled=false, or delete the ValidatingAdmissionPolicy zkfs-only-one-mount and its binding if that release is gone" $owner) }}
+{{- end }}
 # Two DaemonSets would compete for /run/zkfs/tree, and either could win after a reboot. One that exists can still be updated.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

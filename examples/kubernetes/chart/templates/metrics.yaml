@@ -1,4 +1,4 @@
-{{- if ((.Values.metrics).serviceMonitor).enabled }}
+{{- if .Values.metrics.serviceMonitor.enabled }}
 {{- with .Values.metrics.serviceMonitor }}
 apiVersion: v1
 kind: Service

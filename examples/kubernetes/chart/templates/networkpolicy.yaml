@@ -1,4 +1,4 @@
-{{- if (.Values.networkPolicy).enabled }}
+{{- if .Values.networkPolicy.enabled }}
 # No rule opens the admin port. Kubernetes always admits a pod's own node, and so its probes.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -13,12 +13,12 @@ spec:
         - podSelector:
             matchLabels: {app: zkserver}
     - ports: [{port: 2181}]
-      {{- if not (dig "allowExternal" true .Values.networkPolicy) }}
+      {{- if not .Values.networkPolicy.allowExternal }}
       from:
         - podSelector:
             matchLabels: {zk-client: "true"}
       {{- end }}
-    {{- if ((.Values.metrics).serviceMonitor).enabled }}
+    {{- if .Values.metrics.serviceMonitor.enabled }}
     - ports: [{port: metrics}]
     {{- end }}
     {{- include "zkfs.items" (list .Values.networkPolicy.extraIngress 4) }}

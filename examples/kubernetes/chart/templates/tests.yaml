@@ -1,7 +1,7 @@
 {{- /* The pods of `helm test`. They are rendered only for a cluster, since `helm template | kubectl apply` would run them. */ -}}
-{{- if and (.Values.tests).enabled (.Capabilities.APIVersions.Has "apps/v1/DaemonSet") }}
+{{- if and .Values.tests.enabled (.Capabilities.APIVersions.Has "apps/v1/DaemonSet") }}
 {{- $hook := include "zkfs.hook" (list "test" .Values.tests.keepPods) | fromYaml }}
-{{- $directory := (.Values.tests).path | default "/" | trimSuffix "/" | replace "$" "$$" | quote }}
+{{- $directory := .Values.tests.path | trimSuffix "/" | replace "$" "$$" | quote }}
 {{- if .Values.server.enabled }}
 apiVersion: v1
 kind: Pod
@@ -14,26 +14,26 @@ spec:
       {{- include "zkfs.auxiliaryContainer" . | nindent 6 }}
       env:
         - {name: DIRECTORY, value: {{ $directory }}}
-        {{- if ((.Values.auth).client).enabled }}
+        {{- if .Values.auth.client.enabled }}
         {{- include "zkfs.clientLoginEnv" .Values.auth.client | nindent 8 }}
         {{- end }}
       command:
         - sh
         - -ec
         - |
-          {{- if ((.Values.auth).client).enabled }}
+          {{- if .Values.auth.client.enabled }}
           {{ include "zkfs.writeAuthFile" . }}
           {{- end }}
           value=$(cat /proc/sys/kernel/random/uuid)
           znode=$DIRECTORY/helm-test-$value
           printf 'create -e "%s" %s\nget "%s"\n' "$znode" "$value" "$znode" |
             {{ include "zkfs.zkcli" (list . "auth_file=/dev/shm/auth") }} -e -waitforconnection -server zk.{{ .Release.Namespace }}.svc:2181 | grep -x "$value"
-  {{- if ((.Values.tls).client).enabled }}
+  {{- if .Values.tls.client.enabled }}
       volumeMounts:
         - {name: tls, mountPath: /tls/client, readOnly: true}
   volumes:
     - name: tls
-      {{- include "zkfs.tlsSecret" (list .Values.tls.client (eq (toString .Values.tls.client.auth) "need")) | nindent 6 }}
+      {{- include "zkfs.tlsSecret" (list .Values.tls.client (eq .Values.tls.client.auth "need")) | nindent 6 }}
   {{- end }}
 {{- end }}
 {{- if .Values.mount.enabled }}

@@ -1,8 +1,8 @@
 {{- with .Values.mount }}
 {{- if .enabled }}
-{{- $usesClientLogin := and (($.Values.auth).client).enabled (not (include "zkfs.hasOption" (list $ "auth_file|jaas|kerberos"))) }}
-{{- $tls := and (($.Values.tls).client).enabled $.Values.tls.client }}
-{{- $usesKeystore := and $tls (eq (toString $tls.auth) "need") (not (include "zkfs.hasOption" (list $ "tls_cert"))) }}
+{{- $usesClientLogin := and $.Values.auth.client.enabled (not (include "zkfs.hasOption" (list $ "auth_file|jaas|kerberos"))) }}
+{{- $tls := and $.Values.tls.client.enabled $.Values.tls.client }}
+{{- $usesKeystore := and $tls (eq $tls.auth "need") (not (include "zkfs.hasOption" (list $ "tls_cert"))) }}
 # The tree as files, on each node at /run/zkfs/tree: docs/kubernetes.md.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -23,8 +23,7 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false
       # Other pods on the node depend on the mount: run on every node, and be evicted last.
-      {{- $defaults := dict "priorityClassName" "system-node-critical" "tolerations" (list (dict "operator" "Exists")) }}
-      {{- include "zkfs.fields" (list (mergeOverwrite $defaults (pick . "priorityClassName" "tolerations" "nodeSelector" "affinity")) 6) }}
+      {{- include "zkfs.fields" (list (pick . "priorityClassName" "tolerations" "nodeSelector" "affinity") 6) }}
       {{- include "zkfs.serviceAccount" (list . 6) }}
       {{- include "zkfs.pullSecrets" (list $ 6) }}
       # A deleted pod serves for up to 30 s, until its replacement has taken over.

@@ -3,17 +3,17 @@
 {{- $voters := int .replicas }}
 {{- $pods := int (add .replicas .observers) }}
 {{- $keys := include "zkfs.configuration" $ | fromJson }}
-{{- $isIdle := ($.Values.diagnosticMode).enabled }}
+{{- $isIdle := $.Values.diagnosticMode.enabled }}
 {{- $isTlsOnly := include "zkfs.isTlsOnly" $ | eq "true" }}
 {{- /* In a member's line, the TLS port follows the plain one. */}}
 {{- $clientPart := $isTlsOnly | ternary ";;2181" ";2181" }}
-{{- if .hideMembers }}
+{{- if include "zkfs.hidesMembers" $ }}
   {{- /* Curator ignores a member whose line has no client port. */}}
   {{- $_ := set $keys ($isTlsOnly | ternary "secureClientPort" "clientPort") "2181" }}
   {{- $clientPart = "" }}
 {{- end }}
 {{- /* A sole member has no other members to wait for. The cluster's version must not matter, or its upgrade would roll the servers. */}}
-{{- $shutdownDelay := eq $pods 1 | ternary 5 (.shutdownDelay | default 5 | int) }}
+{{- $shutdownDelay := eq $pods 1 | ternary 5 (int .shutdownDelay) }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (eq (get $keys "admin.forceHttps") "true") }}
 {{- $affinity := deepCopy (.affinity | default dict) }}
 {{- if eq (toString .podAntiAffinityPreset) "hard" }}
@@ -123,14 +123,14 @@ spec:
             - {name: ZOO_DATA_LOG_DIR, value: /data}
             # The image, like Apache's, does not purge by default.
             - {name: ZOO_AUTOPURGE_PURGEINTERVAL, value: "1"}
-            {{- with and (($.Values.auth).client).enabled $.Values.auth.client }}
+            {{- with and $.Values.auth.client.enabled $.Values.auth.client }}
             - {name: ZOO_ENABLE_AUTH, value: "yes"}
             - {name: ZOO_SERVER_USERS, value: {{ quote .serverUsers }}}
             - name: ZOO_SERVER_PASSWORDS
               valueFrom: {secretKeyRef: {name: {{ quote .existingSecret }}, key: server-password}}
             {{- include "zkfs.clientLoginEnv" . | nindent 12 }}
             {{- end }}
-            {{- with and (($.Values.auth).quorum).enabled $.Values.auth.quorum }}
+            {{- with and $.Values.auth.quorum.enabled $.Values.auth.quorum }}
             - {name: ZOO_ENABLE_QUORUM_AUTH, value: "yes"}
             - {name: ZOO_QUORUM_SERVER_USERS, value: {{ quote .serverUsers }}}
             - name: ZOO_QUORUM_SERVER_PASSWORDS
@@ -145,7 +145,7 @@ spec:
             - {name: quorum, containerPort: 2888}
             - {name: election, containerPort: 3888}
             - {name: admin, containerPort: {{ dig "admin.serverPort" 8080 $keys | int }}}
-            {{- if (($.Values.metrics).serviceMonitor).enabled }}
+            {{- if $.Values.metrics.serviceMonitor.enabled }}
             - {name: metrics, containerPort: {{ get $keys "metricsProvider.httpPort" | int }}}
             {{- end }}
           {{- if $isIdle }}
