@@ -20,6 +20,7 @@ The others, by subject. Each begins with a description.
     TLS, logins:      certificates, pki, revocation, sasl, realm
     zkfsctl:          ctl, publishing, rollouts
     other programs:   apaches_shell, curator, java, maven, applications, npm, browser, releases
+    stored data:      samples
     the manual:       pages, transcript, terminal
     the test run:     suites, selection, changes, privileges, priority, sanitizers, reaper, inner_run
 """
