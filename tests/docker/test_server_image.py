@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The server's image in set-ups that were written for the official image, or for the image of zkfs 0.6.0."""
+"""The server's image in set-ups that were written for the official image, or that use its own files."""
 import re
-import subprocess
 
 import pytest
-from host import REPO, SERVER_IMAGE, read_blocks
+from host import SERVER_IMAGE, read_blocks
 
 START = "exec zkServer.sh start-foreground"
 CONFIGURE_AND_START = "exec zkserver-entrypoint zkServer.sh start-foreground"
@@ -29,7 +28,7 @@ OFFICIAL = {
         f"sh -c '{WRITE}; sed -i s/=2000/=1234/ /dev/shm/zkserver/zoo.cfg; {START} /dev/shm/zkserver/zoo.cfg'",
     ),
 }
-RELEASED = {
+WITH_OWN_FILES = {
     "own file": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_TICK_TIME=9", ""),
     "own file and unused variables": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_ENABLE_AUTH=yes -e ZOO_SSL=1", f"sh -c '{START}'"),
     "own file and ZOO_CONF_DIR": ("-v /srv/own.cfg:/conf/zoo.cfg -e ZOO_CONF_DIR=/tmp", f"sh -c '{START}'"),
@@ -85,15 +84,6 @@ def own_files(engine):
     engine.sh("cat >/srv/script; chmod 755 /srv/script", stdin='#!/bin/sh\ncp -n /own.cfg /conf/zoo.cfg\nexec /usr/bin/zkserver "$@"\n')
 
 
-@pytest.fixture(scope="module")
-def old_image(engine):
-    """This control has the Containerfile and the entrypoint of 0.6.0, and today's programs."""
-    subprocess.run(["git", "archive", "--prefix=old/", "-o", engine.root / "root/old.tar", "7151c79f", "containers"], cwd=REPO, check=True)
-    build = "docker build -f old/containers/zkserver.Containerfile -t zkserver:old old"
-    engine.sh(f"tar -xf old.tar; cp -r source/build old; {build}", directory=".", timeout_s=900)
-    return "zkserver:old"
-
-
 def assert_configured(host):
     query = "echo conf | nc -w 5 127.0.0.1 2181"
     host.wait_until(f"{query} | grep tickTime || ! docker top zk")
@@ -109,14 +99,10 @@ def test_set_up_for_the_official_image(host, options, command):
     assert host.sh("docker exec zk zkserver-entrypoint status; docker exec zk zkcli get /port").endswith("\n8000")
 
 
-@pytest.mark.parametrize("options, command", RELEASED.values(), ids=RELEASED)
-def test_released_set_up_keeps_its_files_and_process_name(host, old_image, options, command):
-    states = []
-    for image in (old_image, SERVER_IMAGE):
-        host.sh(f"docker rm -f zk; docker run -d --name zk -p 2181:2181 {options} {image} {command}")
-        assert_configured(host)
-        states.append(host.sh("docker exec zk grep -rs . /proc/1/comm /conf /tmp /dev/shm /data/myid | sort"))
-    assert states[0] == states[1] != ""
+@pytest.mark.parametrize("options, command", WITH_OWN_FILES.values(), ids=WITH_OWN_FILES)
+def test_set_up_with_own_files_leaves_them_alone(host, options, command):
+    host.sh(f"docker run -d --name zk -p 2181:2181 {options} {SERVER_IMAGE} {command}")
+    assert_configured(host)
     assert host.sh("cat /srv/own.cfg") == OWN_FILE.strip()
 
 

@@ -55,7 +55,7 @@ def read_functions(heading):
 
 
 def extract_previous_examples(directory):
-    commit = subprocess.check_output([REPO / "tests/build-release", "--list"], text=True).split()[-1]
+    commit = subprocess.check_output([REPO / "tests/build-release", "--commit"], text=True).strip()
     archive = subprocess.check_output(["git", "archive", "--prefix=previous/", commit, "examples/kubernetes"], cwd=REPO)
     subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
 

@@ -12,9 +12,8 @@ import time
 import pytest
 
 from harness.bench import BROKEN_LINE, REPO
-from harness.ctl import ZKFSCTL, Ctl, await_log, children_of, is_alive
+from harness.ctl import Ctl, await_log, children_of, is_alive
 from harness.mounts import Mount
-from harness.releases import program_of
 from harness.scene import EXPECTED_LOG
 from harness.waiting import TIMEOUT, wait_for
 
@@ -88,9 +87,7 @@ def get(address, port):
         return response.status, response.read().decode().strip()
 
 
-@pytest.mark.parametrize("old_count", [0, 5])
-def test_rollout_to_ten_hosts_with_nginx(bench, new_site, old_count):
-    """old_count of the followers are those of 0.2.0."""
+def test_rollout_to_ten_hosts_with_nginx(bench, new_site):
     site = new_site(10, options=["session_timeout=8"])
     template = (EXAMPLES / "configuration/nginx.conf").read_text()
     site.admin.write("nginx.conf", template.encode())
@@ -99,13 +96,11 @@ def test_rollout_to_ten_hosts_with_nginx(bench, new_site, old_count):
         etc = bench.path(f"{host}.etc")
         etc.mkdir()
         (etc / "listen.conf").write_text("listen 8080;\n")
-        program = program_of("f133701f", "zkfsctl") if len(followers) < old_count else ZKFSCTL
         followers[host] = site.start(
             host, "follow", mount / "nginx.conf", "--to", etc / "nginx.conf", "--group", mount / "rollout", "--name", host,
             "--check", f'echo "$(grep -o "ret.*" "$ZKFS_FILE")" >>checked; nginx -t -q -e stderr -p {etc} -c "$ZKFS_FILE"',
             "--verify", "curl -fsS http://127.0.0.1:8080/", "--settle", 0,
             "--", "sh", "-c", f'grep -o "ret.*" >>reloads; exec {EXAMPLES}/configuration/reload-nginx {etc}/nginx.pid',
-            program=program,
         )
 
     def roll_out(directive, fault):

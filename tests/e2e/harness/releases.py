@@ -1,21 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of earlier releases, which tests/build-release builds."""
+"""The programs of the last release, which tests/build-release builds."""
 import subprocess
 
 from .bench import REPO
 
-RELEASES = subprocess.check_output([REPO / "tests/build-release", "--list"], text=True).split()
+COMMIT = subprocess.check_output([REPO / "tests/build-release", "--commit"], text=True).strip()
 
 
-def releases_since(first):
-    return RELEASES[RELEASES.index(first) :]
-
-
-def zkserver_of(release):
-    return program_of(release, "zkserver")
-
-
-def program_of(release, name):
-    program = REPO / "build/releases" / release / name
+def released_program(name):
+    program = REPO / "build/releases" / COMMIT / name
     assert program.exists(), f"{program} is missing: run tests/build-release"
     return program

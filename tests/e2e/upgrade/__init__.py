@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rolling upgrades from earlier releases, which tests/build-release builds."""
+"""Upgrades without downtime from the last release, which tests/build-release builds."""

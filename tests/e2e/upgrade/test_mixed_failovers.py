@@ -3,13 +3,13 @@
 import pytest
 
 from harness.bench import ZKSERVER
-from harness.releases import RELEASES, zkserver_of
+from harness.releases import released_program
 
 
 @pytest.mark.parametrize("released_sids", [(3,), (1, 2)], ids=["one", "two"])
 def test_twenty_failovers_beside_the_last_release(new_scene, released_sids):
     three = new_scene()
-    released = zkserver_of(RELEASES[-1])
+    released = released_program("zkserver")
     for sid in released_sids:
         three.servers[sid - 1].program = released
     three.start()

@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """This build continues from what a released daemon leaves: its disk cache, and the state of its running mount."""
-import errno
 import os
 import select
 import subprocess
 
 import pytest
 
-from harness.bench import DROPPED_SAVE, QUOTA_LINE, ZKCLI, ZKFS
-from harness.files import fails_with, metadata_on_disk, tree_on_disk
-from harness.releases import program_of, releases_since
+from harness.bench import ZKFS
+from harness.files import metadata_on_disk, tree_on_disk
+from harness.releases import released_program
 from harness.servers import NEVER_MS
 from harness.successor import Users
 from harness.takeover import HOW, PATIENT, is_locked, replace
@@ -23,9 +22,9 @@ def server_kind():
     return "zkserver"
 
 
-@pytest.fixture(params=releases_since("57638739"))
-def released(request):
-    return program_of(request.param, "zkfs")
+@pytest.fixture
+def released():
+    return released_program("zkfs")
 
 
 def upgrade(mount, how, meanwhile=lambda: None):
@@ -156,7 +155,6 @@ def test_a_released_daemon_serves_on_if_the_new_options_are_unfit(bench, new_mou
         assert "lock_dir= cannot change" in refusal("posix", *([] if lock_dir else ["lock_dir=/locks"]))
         refused = run("remount", "umask=077")
         assert refused.returncode != 0 and "umask=0077" in refused.stderr
-        assert ("does not tell whether" in refused.stderr) == (released.parent.name == "57638739")
         assert run("remount", *kernel).returncode == 0
         users.noticed_nothing()
         mount.options = [*PATIENT, *kernel, "posix", *lock_dir]
@@ -189,17 +187,3 @@ def test_watchers_and_the_disk_cache_survive_a_takeover_from_a_released_daemon(b
     assert tree_on_disk(mount / "app") == {"same": b"1", "changed": b"22", "created": b"3"}
     zk.set("/app/same", b"later")
     watcher.wait("app/same", "CLOSE_WRITE")
-
-
-@pytest.mark.own_server(enforceQuota="true", maxSessionTimeout=NEVER_MS)
-def test_a_released_daemon_reads_a_state_with_a_refused_save(bench, server, new_mount, zk):
-    bench.expect_log(QUOTA_LINE, DROPPED_SAVE)
-    zk.create("/q/empty", b"", makepath=True)
-    zk.create("/f", b"value")
-    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "3", "/q"])
-    mount = new_mount(options=PATIENT)
-    with open(mount / "f", "rb") as file:
-        fails_with(errno.EDQUOT, mount.write, "q/empty", b"too large")
-        mount.program = program_of("82efe3f1", "zkfs")
-        replace(mount, "reload")
-        assert file.read() == b"value" and mount.read("q/empty") == b""

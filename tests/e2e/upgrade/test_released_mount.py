@@ -2,21 +2,18 @@
 """A released mount without -o posix uses a tree that has metadata."""
 import os
 
-import pytest
-
-from harness.releases import RELEASES, program_of
+from harness.releases import released_program
 from harness.waiting import wait_for
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_released_mount_uses_a_tree_with_metadata(bench, new_mount, release):
+def test_released_mount_uses_a_tree_with_metadata(bench, new_mount):
     new = new_mount("new", options=["posix"])
     bench.sh(
         """umask 027; mkdir d; cd d; for name in written edited moved removed; do echo old >$name; done
            chown 5:6 *; ln -s written link""",
         cwd=new.path,
     )
-    old = new_mount("old", program=program_of(release, "zkfs"))
+    old = new_mount("old", program=released_program("zkfs"))
     assert sorted(os.listdir(old / "d")) == ["edited", "link", "moved", "removed", "written"]
     assert (old.read("d/written"), old.read("d/link")) == (b"old\n", b"written")
 
@@ -37,13 +34,3 @@ def test_released_mount_uses_a_tree_with_metadata(bench, new_mount, release):
         return bench.run(["sh", "-c", script], cwd=new.path, check=False).stdout.split()
 
     wait_for(lambda: f"the changes, not {shown()}", lambda: shown() == expected)
-
-
-def test_released_mount_grants_nothing_on_special_files(bench, new_mount, zk):
-    bench.expect_log(r" WARN +posix .*metadata")
-    new = new_mount("new", options=["posix"])
-    zk.create("/foreign")
-    bench.sh("mkfifo -m 666 fifo; mknod -m 666 null c 1 3; chown 5:6 fifo null foreign", cwd=new.path)
-    old = new_mount("old", program=program_of("57638739", "zkfs"), options=["posix"])
-    shown = bench.sh("stat -c '%A %u:%g' fifo null foreign", cwd=old.path)
-    assert shown.splitlines() == ["---------- 0:0", "---------- 0:0", "-rw-r--r-- 5:6"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A group and a queue with hosts of an earlier release among them."""
+"""A group and a queue with hosts of the last release among them."""
 import contextlib
 import re
 
@@ -7,7 +7,7 @@ import pytest
 
 from harness.bench import BIN, DROPPED_SAVE
 from harness.ctl import Ctl
-from harness.releases import program_of, releases_since
+from harness.releases import released_program
 
 
 @pytest.fixture
@@ -15,15 +15,10 @@ def server_kind():
     return "zkserver"
 
 
-@pytest.fixture(params=releases_since("7b2e13f2"))
-def release(request):
-    return request.param
-
-
 @pytest.fixture
-def hosts(release, new_mount):
+def hosts(new_mount):
     """The zkfsctl and the mount of each host, by name."""
-    old = program_of(release, "zkfs").parent
+    old = released_program("zkfs").parent
     programs = {"old1": old, "new1": BIN, "old2": old, "new2": BIN}
     return {name: (folder / "zkfsctl", new_mount(name, program=folder / "zkfs")) for name, folder in programs.items()}
 
@@ -56,7 +51,7 @@ def test_group_takes_turns_and_obeys_a_hold_of_either_release(bench, ctl, hosts)
 
 
 @pytest.mark.own_server(enforceQuota="true")
-def test_full_queue_delivers_each_item_once(bench, ctl, release, hosts, server, zk):
+def test_full_queue_delivers_each_item_once(bench, ctl, hosts, server, zk):
     bench.expect_log(DROPPED_SAVE)
     zk.create("/q", None)
     bench.run([BIN / "zkcli", "-server", server.hosts, "setquota", "-N", 40, "/q"])
@@ -65,8 +60,8 @@ def test_full_queue_delivers_each_item_once(bench, ctl, release, hosts, server, 
         for name, (program, mount) in hosts.items():
             if bench.run([program, "enqueue", mount / "q"], stdin=f"{name}-{number}\n", check=False).returncode == 0:
                 accepted.append(f"{name}-{number}")
-    # The queue itself and a consumer's room count too. 0.3.0 leaves no room, and so stores its last two items.
-    assert len(accepted) == (37 if release == "7b2e13f2" else 35)
+    # The queue itself and a consumer's room count too.
+    assert len(accepted) == 35
     for name, (program, mount) in hosts.items():
         ctl.start("consume", mount / "q", "--until-empty", "--", "sh", "-c", f"cat >>{name}.items; sleep 0.2", program=program)
     assert [consumer.wait() for consumer in ctl.started] == [0] * 4

@@ -1,20 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rolling upgrades from each release to this build and back, on the same data and configuration files. A kazoo and a
+"""Rolling upgrades from the last release to this build and back, on the same data and configuration files. A kazoo and a
 libzookeeper client read, write and watch throughout, and Scene.finish checks their history."""
-import itertools
-import signal
-
 import pytest
 
 from harness.bench import ZKSERVER
-from harness.config_forms import FORMS, QUORUM_PORTS, Form, Ipv6, Ipv6Wildcard, Wildcard
+from harness.config_forms import FORMS
 from harness.members import everybody_has
-from harness.releases import RELEASES, zkserver_of
+from harness.releases import released_program
 from harness.servers import SUPER
 from harness.waiting import TIMEOUT, wait_for
-
-# d9804b6 aborts when a peer's election handshake carries a wildcard address. The last two tests cover these cases.
-ABORTS = [("d9804b6", Wildcard), ("d9804b6", Ipv6Wildcard)]
 
 
 class Deployment:
@@ -71,13 +65,6 @@ class Deployment:
         file = f"zoo.cfg.dynamic.{config.decode().rpartition('version=')[2]}"
         wait_for(f"every zoo.cfg names {file}", lambda: all(file in s.config.read_text() for s in self.scene.servers))
 
-    def roll_own_address(self, address_of):
-        """A rolling restart that changes only each server's own server.N line."""
-        for server in [*self.ensemble.followers(), self.ensemble.leader()]:
-            server.settings[f"server.{server.sid}"] = f"{address_of(server)}:{QUORUM_PORTS}"
-            server.write_config()
-            self.restart(server, server.program)
-
     def finish(self):
         self.scene.finish()
         tree = self.ensemble.assert_equal_trees()
@@ -86,36 +73,9 @@ class Deployment:
             assert len(client.sessions()) == 1, f"{client.name} lost its session"
 
 
-@pytest.mark.parametrize("release, form_type", [c for c in itertools.product(RELEASES, FORMS) if c not in ABORTS])
-def test_upgrade_and_downgrade(new_scene, release, form_type):
-    deployment = Deployment(new_scene, form_type, zkserver_of(release))
+@pytest.mark.parametrize("form_type", FORMS)
+def test_upgrade_and_downgrade(new_scene, form_type):
+    deployment = Deployment(new_scene, form_type, released_program("zkserver"))
     deployment.roll_to(ZKSERVER)
-    deployment.roll_to(zkserver_of(release))
-    deployment.finish()
-
-
-@pytest.mark.parametrize("form_type, wildcard", [(Form, "0.0.0.0"), (Ipv6, "[::]")], ids=["ipv4", "ipv6"])
-def test_wildcards_between_an_upgrade_from_d9804b6_and_the_downgrade(new_scene, form_type, wildcard):
-    deployment = Deployment(new_scene, form_type, zkserver_of("d9804b6"))
-    deployment.roll_to(ZKSERVER)
-    deployment.roll_own_address(lambda server: wildcard)
-    deployment.roll_own_address(lambda server: deployment.form.address(server, server))
-    deployment.roll_to(zkserver_of("d9804b6"))
-    deployment.finish()
-
-
-@pytest.mark.parametrize("release, form_type", ABORTS)
-def test_this_build_ends_the_outage_after_an_upgrade_that_aborts(new_scene, release, form_type):
-    deployment = Deployment(new_scene, form_type, zkserver_of("b4454e6"))
-    *majority, last = deployment.scene.servers
-    for server in majority:
-        assert server.stop() == 0
-        server.program = zkserver_of(release)
-        run = server.bench.run(["prlimit", "--core=0", *server.command()], check=False)
-        assert run.returncode == -signal.SIGABRT and "double free" in run.stderr, run.stderr
-    for server in majority:
-        server.program = ZKSERVER
-        server.start(wait=False)
-    deployment.ensemble.wait_until_serving()
-    deployment.restart(last, ZKSERVER)
+    deployment.roll_to(released_program("zkserver"))
     deployment.finish()
