@@ -9,6 +9,7 @@
 #include "common/proto/acl_reader.h"
 #include "common/proto/opcode.h"
 #include "common/proto/path.h"
+#include "common/text_file.h"
 
 __attribute__((format(printf, 2, 3))) static bool fail(struct export_parser *p, const char *format,
                                                        ...)
@@ -267,11 +268,7 @@ static const char *describe_other_format(const char *line, size_t len)
             return formats[i].cause;
         }
     }
-    bool has_wide_brace = len >= 2 && (memcmp(line, "{\0", 2) == 0 || memcmp(line, "\0{", 2) == 0);
-    if (has_wide_brace || byte_order_mark_is_utf16(line, len)) {
-        return "the file is in UTF-16; convert it to UTF-8";
-    }
-    return NULL;
+    return memchr(line, '\0', len) ? "the file " TEXT_FILE_NUL_FAULT : NULL;
 }
 
 /* Sets the error message for a line that is neither blank nor a single JSON object. */

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/byte_order_mark.h"
 #include "common/invisible.h"
 #include "common/properties.h"
 #include "common/value_check.h"
@@ -253,11 +252,7 @@ bool security_options_load(struct security *s, const char *file)
     bool had_any_name = s->any_name;
     struct load l = { .security = s, .file = file };
     properties_init(&l.reader, text, (size_t)len);
-    bool ok = !byte_order_mark_is_utf16(text, (size_t)len);
-    if (!ok) {
-        fprintf(stderr, "zkcli: %s: is saved as UTF-16; save it as UTF-8\n", file);
-    }
-    ok = ok && take_properties(&l);
+    bool ok = take_properties(&l);
     if (l.is_tls_off) {
         drop_tls(s);
     } else if (!s->has_tls) {

@@ -233,13 +233,13 @@ enum cli_status shell_run_terminal(struct cli *cli)
     return status;
 }
 
-/* Why commands that begin with this line cannot be run; NULL: they can. */
-static const char *find_fault(const char *line, size_t len)
+/* Returns why neither this line nor any later one can be run, or NULL if they can. */
+static const char *find_fault(const char *line, size_t len, int number)
 {
-    if (byte_order_mark_is_utf16(line, len)) {
-        return "these commands are saved as UTF-16; save them as UTF-8";
+    if (memchr(line, '\0', len)) {
+        return "these commands have a NUL byte or are saved as UTF-16; save them as UTF-8";
     }
-    const char *end = memchr(line, '\r', len);
+    const char *end = number == 1 ? memchr(line, '\r', len) : NULL;
     bool is_one_line = !end || end == line + len - 1 || line[len - 1] == '\n';
     return is_one_line ? NULL
                        : "these commands end in carriage returns alone; end them in newlines";
@@ -270,7 +270,7 @@ enum cli_status shell_run_pipe(struct cli *cli, bool ends_at_failure)
             len = -ENOMEM;
             break;
         }
-        const char *fault = number == 1 ? find_fault(line, (size_t)len) : NULL;
+        const char *fault = find_fault(line, (size_t)len, number);
         if (fault) {
             fprintf(stderr, "zkcli: %s\n", fault);
             status = CLI_MISUSED;

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "common/byte_order_mark.h"
-#include "common/line_read.h"
 #include "common/log.h"
 #include "common/redact.h"
+#include "common/text_file.h"
 #include "common/value_check.h"
 #include "common/xalloc.h"
 
@@ -108,7 +108,7 @@ static bool has_wrong_case(const char *scheme)
 /* line: without its end. Returns NULL, or the cause as a constant string. */
 static const char *auth_line_add(struct auth_list *l, const char *path, char *line, int number)
 {
-    line += byte_order_mark_len(line, strlen(line));
+    line += byte_order_mark_len(line, strlen(line)); /* left by concatenating files */
     line += strspn(line, " \t");
     if (*line == '\0' || *line == '#') {
         return NULL;
@@ -132,28 +132,20 @@ static const char *auth_line_add(struct auth_list *l, const char *path, char *li
     return NULL;
 }
 
-/* text: up to a line feed. A carriage return ends a line too. *number counts the lines. */
-static int auth_text_add(struct auth_list *l, const char *path, char *text, size_t len, int *number,
-                         char **error)
+/* A carriage return ends a line too. */
+static int auth_text_add(struct auth_list *l, const char *path, char *text, char **error)
 {
-    if (byte_order_mark_is_utf16(text, len)) {
-        *error = xasprintf("%s: is saved as UTF-16; save it as UTF-8", path);
-        return -EINVAL;
-    }
     const char *fault = NULL;
-    if (memchr(text, '\0', len)) {
-        fault = "contains a NUL byte; save the file as UTF-8";
-        ++*number;
-    }
+    int number = 0;
     for (char *line = text; !fault && *line;) {
         char *end = line + strcspn(line, "\r\n");
         char *next = end + (strncmp(end, "\r\n", 2) == 0 ? 2 : *end != '\0');
         *end = '\0';
-        fault = auth_line_add(l, path, line, ++*number);
+        fault = auth_line_add(l, path, line, ++number);
         line = next;
     }
     if (fault) {
-        *error = xasprintf("%s: line %d: %s", path, *number, fault);
+        *error = xasprintf("%s: line %d: %s", path, number, fault);
     }
     return fault ? -EINVAL : 0;
 }
@@ -179,35 +171,22 @@ static int auth_file_check(const char *path, int fd, char **error)
     return 0;
 }
 
-static int auth_lines_read(struct auth_list *l, const char *path, FILE *file, char **error)
+static int auth_lines_read(struct auth_list *l, const char *path, int fd, char **error)
 {
-    char *line = NULL;
-    size_t cap = 0;
-    size_t total = 0;
-    int err = 0;
-    for (int number = 0; err == 0;) {
-        ssize_t len = line_read(&line, &cap, AUTH_FILE_BYTES_MAX - total, file);
-        if (len == 0) {
-            break;
-        }
-        if (len < 0) {
-            err = (int)len;
-            *error = err == -EFBIG ? xasprintf("%s: over %d bytes", path, AUTH_FILE_BYTES_MAX)
-                                   : xasprintf("%s: cannot be read: %s", path, strerror(-err));
-            break;
-        }
-        total += (size_t)len;
-        err = auth_text_add(l, path, line, (size_t)len, &number, error);
+    char *text = xmalloc(AUTH_FILE_BYTES_MAX + 1);
+    ssize_t len = text_file_read_fd(fd, text, AUTH_FILE_BYTES_MAX + 1);
+    int err = len < 0 ? (int)len : auth_text_add(l, path, text, error);
+    if (len < 0) {
+        *error = len == -EFBIG ? xasprintf("%s: over %d bytes", path, AUTH_FILE_BYTES_MAX)
+                               : xasprintf("%s: cannot be read: %s", path, text_file_error(len));
     }
     if (err != 0) {
         auth_list_fini(l);
     } else if (l->count == 0) {
         log_warn("auth", "%s: has no identity; expected a line such as digest:USER:PASSWORD", path);
     }
-    if (line != NULL) {
-        explicit_bzero(line, cap);
-    }
-    free(line);
+    explicit_bzero(text, AUTH_FILE_BYTES_MAX + 1);
+    free(text);
     return err;
 }
 
@@ -239,20 +218,16 @@ static char *describe_open_failure(const char *path, int err)
 static int read_file(const char *path, bool is_checked, struct auth_list *out, char **error)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | (is_checked ? O_NONBLOCK : 0));
-    FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
-    if (file == NULL) {
+    if (fd < 0) {
         int err = -errno;
         *error = describe_open_failure(path, err);
-        if (fd >= 0) {
-            close(fd);
-        }
         return err;
     }
     int err = is_checked ? auth_file_check(path, fd, error) : 0;
     if (err == 0) {
-        err = auth_lines_read(out, path, file, error);
+        err = auth_lines_read(out, path, fd, error);
     }
-    fclose(file);
+    close(fd);
     return err;
 }
 

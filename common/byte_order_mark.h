@@ -2,9 +2,8 @@
 #ifndef COMMON_BYTE_ORDER_MARK_H
 #define COMMON_BYTE_ORDER_MARK_H
 
-/* Detects the byte-order marks that Windows editors write at the start of a text file. This module
- * is pure (it does no I/O). */
-#include <stdbool.h>
+/* Detects the byte-order mark that Windows editors write at the start of a text file, for parsers
+ * whose text does not come from text_file.h. This module is pure (it does no I/O). */
 #include <stddef.h>
 #include <string.h>
 
@@ -13,12 +12,6 @@
 static inline size_t byte_order_mark_len(const void *text, size_t len)
 {
     return len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-}
-
-/* Returns true if text begins with a UTF-16 byte-order mark. None of our parsers reads UTF-16. */
-static inline bool byte_order_mark_is_utf16(const void *text, size_t len)
-{
-    return len >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0);
 }
 
 #endif

@@ -259,7 +259,7 @@ int properties_next(struct properties_reader *r, const char **error)
         return -1;
     }
     if (!trim_and_terminate(&r->key) || !trim_and_terminate(&r->value)) {
-        *error = "NUL byte; save the text as UTF-8";
+        *error = "UTF-16 or a NUL byte; save the text as UTF-8";
         return -1;
     }
     return 1;

@@ -98,7 +98,7 @@ static int fail(struct acl_reader *r, enum acl_fault fault)
 static int parse_entry(struct acl_reader *r)
 {
     const char *end = r->entry + r->entry_len;
-    if (memchr(r->entry, '\0', r->entry_len) || byte_order_mark_is_utf16(r->entry, r->entry_len)) {
+    if (memchr(r->entry, '\0', r->entry_len)) {
         return fail(r, ACL_FAULT_ENCODING);
     }
     const char *first = skip_name(r->entry, end);

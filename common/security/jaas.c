@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/byte_order_mark.h"
 #include "common/xalloc.h"
 
 /* TOKEN_MARK is a single character, such as '{' or ';', that begins no other kind of token. */
@@ -337,18 +336,10 @@ static void finish_section(const struct found *found, struct jaas_section *out)
 int jaas_parse(char *text, size_t len, const char *file, const char *name, struct jaas_section *out,
                char **error)
 {
-    struct parser p = { .at = text + byte_order_mark_len(text, len),
-                        .end = text + len,
-                        .line = 1,
-                        .file = file,
-                        .error = error };
+    struct parser p = { .at = text, .end = text + len, .line = 1, .file = file, .error = error };
     struct found found = { 0 };
     bool is_found = false;
     bool ok = true;
-    if (byte_order_mark_is_utf16(text, len)) {
-        *error = xasprintf("%s: is saved as UTF-16; save it as UTF-8", file);
-        return -1;
-    }
     next_token(&p);
     while (ok && p.token != TOKEN_END) {
         ok = take_section(&p, name, &found, &is_found);

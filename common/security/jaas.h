@@ -41,8 +41,7 @@ struct jaas_section {
  * does not. After a result of 1, the caller frees *out with jaas_section_fini.
  *
  * On an error, returns -1 and sets *error to a message that the caller frees. The message gives the
- * file, the line if there is one, and the cause. It quotes nothing from the text except the name of
- * an option.
+ * file, the line and the cause. It quotes nothing from the text except the name of an option.
  */
 int jaas_parse(char *text, size_t len, const char *file, const char *name, struct jaas_section *out,
                char **error);

@@ -2,9 +2,9 @@
 #include "common/security/jaas_file.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "common/security/secure_memory.h"
+#include "common/text_file.h"
 #include "common/xalloc.h"
 
 /* This limit is generous: real JAAS files are a few hundred bytes long. */
@@ -14,10 +14,10 @@ int jaas_file_read(const char *path, const char *section, struct jaas_file *out,
 {
     /* Allocating the maximum size is cheap, because a page uses no memory until it is written. */
     struct jaas_file f = { .text = secure_memory_new(FILE_BYTES_MAX), .size = FILE_BYTES_MAX };
-    ssize_t len = f.text ? secure_memory_read_file(path, f.text, f.size) : -errno;
+    ssize_t len = f.text ? text_file_read(path, f.text, f.size) : -errno;
     int status = -1;
     if (len < 0) {
-        *error = xasprintf("%s: %s", path, strerror((int)-len));
+        *error = xasprintf("%s: %s", path, text_file_error(len));
     } else {
         status = jaas_parse(f.text, (size_t)len, path, section, &f.section, error);
     }

@@ -2,10 +2,8 @@
 #include "common/security/secure_memory.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include "common/xalloc.h"
 
@@ -30,22 +28,6 @@ void secure_memory_free(void *memory, size_t size)
         explicit_bzero(memory, size);
         munmap(memory, size);
     }
-}
-
-ssize_t secure_memory_read_file(const char *path, char *memory, size_t size)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return -errno;
-    }
-    ssize_t len = 0;
-    ssize_t got;
-    while ((got = read(fd, memory + len, size - (size_t)len)) > 0) {
-        len += got;
-    }
-    int error = errno;
-    close(fd);
-    return got < 0 ? -error : (size_t)len == size ? -EFBIG : len;
 }
 
 char *secure_memory_copy_text(const char *text)

@@ -7,17 +7,12 @@
  * when they are freed. This module is thread-safe.
  */
 #include <stddef.h>
-#include <sys/types.h>
 
 /* Returns zeroed memory, or NULL with errno set. */
 void *secure_memory_new(size_t size);
 /* Wipes and frees a block from secure_memory_new. `size` must be the size with which the block was
  * allocated. `memory` may be NULL. */
 void secure_memory_free(void *memory, size_t size);
-
-/* Reads a whole file into the buffer `memory`, which has `size` bytes. Returns the file's length,
- * or -errno. The error is -EFBIG if the file is not smaller than the buffer. */
-ssize_t secure_memory_read_file(const char *path, char *memory, size_t size);
 
 /* Returns a copy of text in secure memory, which the caller frees with secure_memory_free_text.
  * Like xstrdup, it aborts if the allocation fails. */

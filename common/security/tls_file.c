@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/byte_order_mark.h"
 #include "common/install_path.h"
 #include "common/security/pem_text.h"
+#include "common/text_file.h"
 #include "common/xalloc.h"
 
 enum { FILE_BYTES_MAX = 16 * 1024 * 1024, DER_SEQUENCE = 0x30 };
@@ -257,9 +257,6 @@ static bool read_content(const struct input *in)
         return fail(in, "JKS is Java's own format, which only Java reads; convert it with "
                         "keytool -importkeystore -deststoretype PKCS12");
     }
-    if (byte_order_mark_is_utf16(in->bytes, len)) {
-        return fail(in, "is saved as UTF-16; save it as UTF-8");
-    }
     const uint8_t *at = in->bytes;
     PKCS12 *p12 = d2i_PKCS12(NULL, &at, in->len);
     if (p12) {
@@ -273,6 +270,9 @@ static bool read_content(const struct input *in)
     bool is_text = pem_text_has_marker(in->bytes, len);
     if (in->bytes[0] == DER_SEQUENCE && (!is_text || in->bytes[1] >= 0x80)) {
         return read_der(in);
+    }
+    if (!is_text && memchr(in->bytes, '\0', len)) {
+        return fail(in, "unknown format: not DER or PKCS12, and as PEM it " TEXT_FILE_NUL_FAULT);
     }
     return is_text ? read_pem(in)
                    : fail(in, "unknown format: neither PEM (no -----BEGIN line), DER nor PKCS12");

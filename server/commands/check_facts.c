@@ -22,6 +22,7 @@
 #include "common/security/jaas_file.h"
 #include "common/security/secure_memory.h"
 #include "common/security/tls_context.h"
+#include "common/text_file.h"
 #include "common/xalloc.h"
 #include "server/config/config_doubt.h"
 #include "server/config/config_http.h"
@@ -53,7 +54,7 @@ static void find_mistyped_members(struct check_facts *facts)
         return;
     }
     char *text = secure_memory_new(CONFIG_BYTES_MAX);
-    ssize_t len = text ? secure_memory_read_file(facts->cfg->path, text, CONFIG_BYTES_MAX) : -1;
+    ssize_t len = text ? text_file_read(facts->cfg->path, text, CONFIG_BYTES_MAX) : -1;
     if (len > 0) {
         facts->mistyped_voter = config_find_mistyped_voter(text, (size_t)len);
     }

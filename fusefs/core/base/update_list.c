@@ -278,8 +278,8 @@ static void parse_end(struct parser *p)
 static void parse_header(struct parser *p)
 {
     size_t len = span_len(p->line);
-    if (byte_order_mark_len(p->line.at, len) > 0 || byte_order_mark_is_utf16(p->line.at, len)) {
-        fail(p, "the list begins with a byte order mark; save it as UTF-8 without one");
+    if (byte_order_mark_len(p->line.at, len) > 0 || (len > 0 && memchr(p->line.at, '\0', len))) {
+        fail(p, "the list is UTF-16 or has a byte order mark; save it as UTF-8 without one");
     } else if (len > 0 && p->line.end[-1] == '\r') {
         fail(p, "the line ends in a carriage return (CRLF); end each line in a newline alone");
     } else if (!span_is(take_word(p), "zkfs-update") || parse_number(p->line, 10, INT_MAX) < 0) {

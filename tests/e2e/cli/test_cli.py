@@ -119,6 +119,8 @@ def test_a_script_ends_at_the_first_error_if_told_to(bench, zkcli, zkserver):
     assert err.count("there is a no-break space (c2 a0) in this line") == 2, "data may have one"
     in_utf16 = bench.run(f"printf '\\377\\376l\\0s\\0' | {ZKCLI} -server {zkserver.hosts}", shell=True, check=False)
     assert (in_utf16.returncode, in_utf16.stdout) == (MISUSED, "") and "save them as UTF-8" in in_utf16.stderr
+    status, _, told = zkcli(stdin="set /a whole\nset /a cut\0short\n")
+    assert status == MISUSED and "NUL byte" in told and zkcli("get", "/a")[1] == "whole\n"
 
 
 @pytest.mark.threads

@@ -233,7 +233,7 @@ def test_secrets_as_windows_saves_them(bench, container):
     bench.path("conf/zoo.cfg").unlink()
     passwords.write_text("a,b\n", "utf-16")
     done = container("zkserver", "check-config", ZOO_ENABLE_AUTH="yes", **files)
-    assert done.returncode == 1 and f"{passwords} is saved as UTF-16; save it as UTF-8" in done.stderr
+    assert done.returncode == 1 and f"{passwords} has a NUL byte or is saved as UTF-16; save it as UTF-8" in done.stderr
 
 
 LOGINS = {

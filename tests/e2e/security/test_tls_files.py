@@ -102,7 +102,7 @@ def test_files_that_are_refused(bench, new_server):
         (first + b"".join([*lines[:2], b"...\n", *lines[2:]]), f":{at + 2}: invalid base64 character"),
         (first + indent(CA.pem(), "> "), f":{at}: text before -----BEGIN on the same line"),
         (first + CA.pem().replace(b"\n", b"\\n"), f":{at}: backslash in a PEM block"),
-        (first.decode().encode("utf-16"), ": is saved as UTF-16"),
+        (first.decode().encode("utf-16"), ": unknown format: not DER or PKCS12, and as PEM it has a NUL byte or is saved as UTF-16"),
         (der(OTHER) + der(CA)[:-1], f": cannot decode the DER or PKCS12 data at byte {len(der(OTHER))}"),
         (b"".join(lines[1:-1]), ": unknown format"),
         (b"", ": the file is empty"),

@@ -549,6 +549,16 @@ def test_check_config_names_the_myid_that_hides_the_client_port(ours, tool):
     assert tool("check-config")[0] == 0
 
 
+def test_check_config_names_the_encoding_of_zoo_cfg(ours, tool):
+    text = ours.config.read_text()
+    for encoding in "utf-16", "utf-16-be":
+        ours.config.write_text(text, encoding)
+        status, said = tool("check-config")
+        assert status == 2 and "UTF-16; save it as UTF-8" in said
+    ours.config.write_text(text, "utf-8-sig", newline="\r\n")
+    assert tool("check-config")[0] == 0
+
+
 def test_check_config_looks_at_certificates(ours, tool):
     ours.settings.update({"secureClientPort": 2281, "ssl.keyStore.location": "/none/server.pem"})
     ours.write_config()

@@ -39,13 +39,21 @@ static char *check(const char *quoted, size_t len)
     return result;
 }
 
+static void test_utf16_is_refused_with_its_cause(void **state)
+{
+    (void)state;
+    struct export_parser p = { .line = 0 };
+    assert_int_equal(export_parser_feed(&p, "\xff\xfe{", 4), EXPORT_LINE_ERROR);
+    assert_non_null(strstr(p.error, "UTF-16; save it as UTF-8"));
+    export_parser_fini(&p);
+}
+
 static void test_errors_have_line_and_cause(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
         { "", "1: the input is empty" },
         { "hello\n", "1: invalid JSON at column" },
-        { "\xff\xfe{", "1: the file is in UTF-16" },
         { "\x1f\x8b\x08", "1: the file is compressed with gzip" },
         { "BZh91AY", "1: the file is compressed with bzip2" },
         { "ZKSN", "1: the file is a snapshot" },
@@ -102,6 +110,7 @@ static void test_every_truncation_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_utf16_is_refused_with_its_cause),
         cmocka_unit_test(test_errors_have_line_and_cause),
         cmocka_unit_test(test_every_truncation_is_refused),
     };

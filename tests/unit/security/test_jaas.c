@@ -80,14 +80,6 @@ static void test_other_sections_are_skipped(void **state)
     done(&p);
 }
 
-static void test_a_byte_order_mark_is_no_part_of_the_first_name(void **state)
-{
-    (void)state;
-    struct parsed p = parse("\xef\xbb\xbfS { m required; };\r\n", "S");
-    assert_int_equal(p.status, 1);
-    done(&p);
-}
-
 static void test_words_and_values(void **state)
 {
     (void)state;
@@ -149,7 +141,6 @@ static void test_errors_name_file_line_and_cause_but_no_password(void **state)
         { "S { };\nS { };", "jaas.conf:2: there is a section S already" },
         { "S { m required\n k=\xe2\x80\x9cs3cret\xe2\x80\x9d; };",
           "jaas.conf:2: expected \", not a typographic quote" },
-        { "\xff\xfeS", "jaas.conf: is saved as UTF-16; save it as UTF-8" },
         { "S { m required\n k=\"${a}s3cret\"; };",
           "jaas.conf:2: k: write the value itself in place of ${...}, which refers to a Java "
           "system property" },
@@ -168,7 +159,7 @@ static void test_file(void **state)
     char path[] = "/tmp/test_jaas.XXXXXX";
     int fd = mkstemp(path);
     assert_true(fd >= 0);
-    assert_true(write(fd, "S { m required a=b; };", 22) == 22);
+    assert_true(write(fd, "\xef\xbb\xbfS { m required a=b; };", 25) == 25);
     close(fd);
     struct jaas_file f = { 0 };
     char *error = NULL;
@@ -176,6 +167,10 @@ static void test_file(void **state)
     assert_string_equal(jaas_get(&f.section, "a"), "b");
     jaas_file_fini(&f);
     assert_int_equal(jaas_file_read(path, "T", &f, &error), 0);
+    assert_int_equal(truncate(path, 26), 0); /* appends a NUL byte */
+    assert_int_equal(jaas_file_read(path, "S", &f, &error), -1);
+    assert_non_null(strstr(error, "UTF-16; save it as UTF-8"));
+    free(error);
     unlink(path);
     assert_int_equal(jaas_file_read(path, "S", &f, &error), -1);
     assert_non_null(strstr(error, "No such file"));
@@ -191,7 +186,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_options_of_the_section_that_is_asked_for),
         cmocka_unit_test(test_other_sections_are_skipped),
-        cmocka_unit_test(test_a_byte_order_mark_is_no_part_of_the_first_name),
         cmocka_unit_test(test_words_and_values),
         cmocka_unit_test(test_errors_name_file_line_and_cause_but_no_password),
         cmocka_unit_test(test_file),

@@ -452,8 +452,10 @@ static void test_a_password_may_be_in_a_file(void **state)
         write_text(o.key_store.password_path, files[i]);
         tls_context_unref(load(&o));
     }
-    write_text(o.key_store.password_path, "\xff\xfeo");
-    expect_refusal(&o, "password: is saved as UTF-16; save it as UTF-8");
+    FILE *wide = fopen(o.key_store.password_path, "we");
+    assert_int_equal(fwrite("\xff\xfeo", 1, 4, wide), 4);
+    fclose(wide);
+    expect_refusal(&o, "password: has a NUL byte or is saved as UTF-16; save it as UTF-8");
     free(o.key_store.password_path);
     certificates_free_options(&o);
     free(locked);
