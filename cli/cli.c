@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cli.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +8,7 @@
 
 #include "common/hosts.h"
 #include "common/invisible.h"
+#include "common/number.h"
 #include "common/redact.h"
 #include "common/xalloc.h"
 #include "cli/advice.h"
@@ -157,14 +157,10 @@ bool cli_check_path(const char *path)
 
 bool cli_read_number(const char *text, const char *what, int64_t min, int64_t max, int64_t *number)
 {
-    char *end;
-    errno = 0;
-    long long value = strtoll(text, &end, 10);
-    if (end == text || *end || errno || value < min || value > max) {
+    if (!number_parse(text, 10, min, max, number)) {
         fprintf(stderr, "%s must be a number from %" PRId64 " to %" PRId64 "\n", what, min, max);
         return false;
     }
-    *number = value;
     return true;
 }
 

@@ -8,29 +8,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 #include <wchar.h>
 
+#include "common/java_date.h"
 #include "common/xalloc.h"
 
 /* ---- Stat ------------------------------------------------------------------------------------ */
 
-void print_date(int64_t wall_ms, char *out)
-{
-    /* C's division rounds to 0, time goes on below it. */
-    time_t seconds = (time_t)(wall_ms / 1000 - (wall_ms % 1000 < 0));
-    struct tm tm;
-    localtime_r(&seconds, &tm);
-    strftime(out, PRINT_DATE_BYTES, "%a %b %d %H:%M:%S %Z %Y", &tm);
-}
-
 void print_stat(const struct Stat *stat)
 {
-    char ctime_text[PRINT_DATE_BYTES];
-    char mtime_text[PRINT_DATE_BYTES];
-    print_date(stat->ctime, ctime_text);
-    print_date(stat->mtime, mtime_text);
+    char ctime_text[JAVA_DATE_BYTES];
+    char mtime_text[JAVA_DATE_BYTES];
+    java_date_format(stat->ctime, ctime_text);
+    java_date_format(stat->mtime, mtime_text);
     printf("cZxid = 0x%" PRIx64 "\nctime = %s\nmZxid = 0x%" PRIx64
            "\nmtime = %s\npZxid = 0x%" PRIx64 "\n",
            stat->czxid, ctime_text, stat->mzxid, mtime_text, stat->pzxid);

@@ -8,9 +8,6 @@
 #include <stdint.h>
 #include <zookeeper/zookeeper.h>
 
-/* As Java's Date: "Thu Dec 17 16:18:06 UTC 2026", in the local zone. out holds PRINT_DATE_BYTES. */
-enum { PRINT_DATE_BYTES = 64 };
-void print_date(int64_t wall_ms, char *out);
 /* The eleven lines. */
 void print_stat(const struct Stat *stat);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/number.h"
 #include "common/version.h"
 #include "cli/command_table.h"
 #include "cli/print.h"
@@ -64,10 +65,8 @@ enum cli_status command_redo(struct cli *cli, const struct command_args *args)
     if (!args->operand[0]) {
         return cli_show_usage("redo");
     }
-    char *end;
-    unsigned long number = strtoul(args->operand[0], &end, 10);
-    size_t earlier_lines = cli->line_count > 0 ? cli->line_count - 1 : 0;
-    if (*end || end == args->operand[0] || number >= earlier_lines) {
+    int64_t number;
+    if (!number_parse(args->operand[0], 10, 0, (int64_t)cli->line_count - 2, &number)) {
         fputs("Command index out of range\n", stderr);
         return CLI_MISUSED;
     }

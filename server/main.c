@@ -5,7 +5,6 @@
  * owns the process around it, that is, signals, limits and the word that it is ready.
  */
 #include <argp.h>
-#include <errno.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -18,6 +17,7 @@
 
 #include "common/install_path.h"
 #include "common/log.h"
+#include "common/number.h"
 #include "common/version.h"
 #include "common/xalloc.h"
 #include "server/config/config.h"
@@ -132,10 +132,8 @@ static char *complete_help(int key, const char *text, void *input)
 /* Reads a descriptor number; -1 for anything else. */
 static int parse_fd(const char *text)
 {
-    char *end;
-    errno = 0;
-    long fd = strtol(text, &end, 10);
-    return errno != 0 || end == text || *end || fd < 0 || fd > INT_MAX ? -1 : (int)fd;
+    int64_t fd;
+    return number_parse(text, 10, 0, INT_MAX, &fd) ? (int)fd : -1;
 }
 
 static error_t parse_option(int key, char *arg, struct argp_state *state)

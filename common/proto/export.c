@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/proto/export.h"
 
+#include <openssl/evp.h>
+
 #include "common/proto/acl_reader.h"
 #include "common/proto/metadata.h"
 #include "common/proto/path.h"
@@ -8,16 +10,11 @@
 
 #define REPLACEMENT_CHARACTER "\xef\xbf\xbd"
 
-static bool is_control(int32_t c)
-{
-    return c < 0x20 || (c >= 0x7f && c <= 0x9f);
-}
-
 bool export_is_text(struct slice s)
 {
     for (const uint8_t *at = s.data, *end = at + s.len; at < end;) {
         int32_t c = utf8_next(&at, end);
-        if (is_control(c) && c != '\t' && c != '\n' && c != '\r') {
+        if (utf8_is_control(c) && c != '\t' && c != '\n' && c != '\r') {
             return false;
         }
     }
@@ -48,7 +45,7 @@ static void put_escaped(struct buf *out, struct slice s)
     for (const uint8_t *at = plain; at < end;) {
         const uint8_t *start = at;
         int32_t c = utf8_next(&at, end);
-        if (is_control(c) || c == '"' || c == '\\') {
+        if (utf8_is_control(c) || c == '"' || c == '\\') {
             buf_append(out, plain, (size_t)(start - plain));
             put_escape(out, c);
             plain = at;
@@ -59,19 +56,8 @@ static void put_escaped(struct buf *out, struct slice s)
 
 static void put_base64(struct buf *out, struct slice s)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (int32_t i = 0; i < s.len; i += 3) {
-        int32_t count = s.len - i < 3 ? s.len - i : 3;
-        uint32_t bits = 0;
-        char group[] = "====";
-        for (int32_t k = 0; k < count; k++) {
-            bits |= (uint32_t)s.data[i + k] << (16 - 8 * k);
-        }
-        for (int32_t k = 0; k <= count; k++) {
-            group[k] = digits[bits >> (18 - 6 * k) & 0x3f];
-        }
-        buf_append(out, group, 4);
-    }
+    uint8_t *room = buf_reserve(out, (slice_size(s) + 2) / 3 * 4 + 1);
+    out->len += (size_t)EVP_EncodeBlock(room, s.data, s.len);
 }
 
 void export_put_string(struct buf *out, struct slice s)

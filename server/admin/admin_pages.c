@@ -9,6 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "common/number.h"
 #include "common/unnamed_file.h"
 #include "common/xalloc.h"
 #include "server/admin/commands.h"
@@ -489,8 +490,8 @@ static bool begin_edit(struct http_request *r)
     e->is_greeting = false;
     e->is_answered = false;
     e->type = r->method == HTTP_DELETE ? OP_DELETE : version ? OP_SET_DATA : OP_CREATE;
-    char *end = NULL;
-    long long number = version ? strtoll(version, &end, 10) : -1;
+    int64_t number = -1;
+    bool is_valid = !version || number_parse(version, 10, INT32_MIN, INT32_MAX, &number);
     e->version = (int32_t)number;
     e->path = xstrdup(path ? path : "");
     e->data =
@@ -501,7 +502,7 @@ static bool begin_edit(struct http_request *r)
         respond_edit(r, HTTP_TOO_LARGE, "too large");
         return false;
     }
-    if (version && (end == version || *end != '\0' || number != e->version)) {
+    if (!is_valid) {
         respond_edit(r, HTTP_BAD_REQUEST, "invalid version");
         return false;
     }

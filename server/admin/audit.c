@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "common/proto/acl_reader.h"
+#include "common/words_escape.h"
 #include "server/core/write_ops.h"
 
 /* One line to be. What is NULL is left out. */
@@ -15,16 +16,14 @@ struct audit_event {
     bool has_failed;
 };
 
+static bool is_kept(int32_t c)
+{
+    return c < 0 || (c >= ' ' && c != 0x7f);
+}
+
 static void print_bytes(struct slice text, struct buf *out)
 {
-    for (size_t i = 0; i < slice_size(text); i++) {
-        uint8_t c = text.data[i];
-        if (c < ' ' || c == 0x7f) {
-            buf_printf(out, "\\x%02x", c);
-        } else {
-            buf_append(out, &c, 1);
-        }
-    }
+    words_escape_unless(out, text.data, slice_size(text), is_kept);
 }
 
 /* ---- who ------------------------------------------------------------------------------------- */

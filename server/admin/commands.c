@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "server/admin/ensemble_json.h"
 #include "server/admin/environment.h"
@@ -467,12 +468,9 @@ void admin_command_ask(const struct admin_command *c, const char *argument, stru
 {
     q->wanted = c->wanted;
     q->action = c->action;
-    if (c->action == ACT_SET_TRACE_MASK) {
-        char *end = NULL;
-        long long mask = argument ? strtoll(argument, &end, 10) : 0;
-        bool is_number = end && end != argument && *end == '\0';
-        q->trace_mask = mask;
-        q->action = is_number ? c->action : ACT_NOT;
+    if (c->action == ACT_SET_TRACE_MASK &&
+        !(argument && number_parse(argument, 10, INT64_MIN, INT64_MAX, &q->trace_mask))) {
+        q->action = ACT_NOT;
     }
 }
 

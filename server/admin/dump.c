@@ -4,8 +4,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "common/java_date.h"
+#include "common/words_escape.h"
 #include "common/xalloc.h"
 #include "common/proto/path.h"
 
@@ -24,17 +25,6 @@ static int by_expiry(const void *a, const void *b)
     const struct expiring *y = b;
     int64_t more = x->expires_ms != y->expires_ms ? x->expires_ms - y->expires_ms : x->id - y->id;
     return (more > 0) - (more < 0);
-}
-
-/* Java's Date. */
-static void print_date(int64_t wall_ms, struct buf *out)
-{
-    time_t seconds = (time_t)(wall_ms / 1000);
-    struct tm at;
-    char text[64];
-    localtime_r(&seconds, &at);
-    strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Z %Y", &at);
-    buf_append_str(out, text);
 }
 
 static size_t count_groups(const struct expiring *sorted, size_t count)
@@ -64,7 +54,9 @@ static void print_sets(struct expiring *all, size_t count, const struct server_l
     for (size_t i = 0, end; i < count; i = end) {
         end = group_end(all, count, i);
         buf_printf(out, "%zu expire at ", end - i);
-        print_date(lists->wall_ms + all[i].expires_ms - lists->now_ms, out);
+        char date[JAVA_DATE_BYTES];
+        buf_append_str(out,
+                       java_date_format(lists->wall_ms + all[i].expires_ms - lists->now_ms, date));
         buf_append_str(out, ":\n");
         for (size_t k = i; k < end; k++) {
             print(all[k].what, out);
@@ -144,16 +136,18 @@ static void print_sessions(const struct server_view *view, const struct server_l
     print_expiring_sessions(lists, false, out);
 }
 
+static bool is_plain_ascii(int32_t c)
+{
+    return c >= ' ' && c <= '~' && c != '\\';
+}
+
 /* A client can watch any bytes, such as a terminal's escape sequence. Valid paths have no control characters. */
 static void print_path(struct slice path, struct buf *out)
 {
     if (path_is_valid(path)) {
         buf_append(out, path.data, slice_size(path));
-        return;
-    }
-    for (size_t i = 0; i < slice_size(path); i++) {
-        uint8_t byte = path.data[i];
-        buf_printf(out, byte >= ' ' && byte <= '~' && byte != '\\' ? "%c" : "\\x%02x", byte);
+    } else {
+        words_escape_unless(out, path.data, slice_size(path), is_plain_ascii);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "common/proto/export.h"
 #include "common/proto/path.h"
 #include "common/utf8.h"
+#include "common/words_escape.h"
 #include "common/xalloc.h"
 #include "server/tree/acl.h"
 
@@ -45,26 +46,20 @@ static const char *detail_of(const struct txn *txn)
     }
 }
 
+static bool is_printable_in_json(int32_t c)
+{
+    return !utf8_is_control(c);
+}
+
 static bool is_printable(int32_t c)
 {
-    return c == '\t' || (c >= 0x20 && c < 0x7f) || c > 0x9f;
+    return c == '\t' || !utf8_is_control(c);
 }
 
 /* Appends s to out, and replaces each byte that is not part of a printable character with \xNN. */
-static void put_printable(struct buf *out, struct slice s, bool is_json)
+static void put_printable(struct buf *out, struct slice s)
 {
-    for (const uint8_t *at = s.data; s.len > 0 && at < s.data + s.len;) {
-        const uint8_t *start = at;
-        int32_t c = utf8_next(&at, s.data + s.len);
-        if (is_printable(c) && !(is_json && c == '\t')) {
-            buf_append_str(out, is_json && (c == '"' || c == '\\') ? "\\" : "");
-            buf_append(out, start, (size_t)(at - start));
-            continue;
-        }
-        for (; start < at; start++) {
-            buf_printf(out, "%s\\x%02x", is_json ? "\\" : "", *start);
-        }
-    }
+    words_escape_unless(out, s.data, slice_size(s), is_printable);
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -104,7 +99,7 @@ static void put_line(struct buf *out, char sign, struct slice line)
 {
     line.len -= line.len > 0 && line.data[line.len - 1] == '\n';
     buf_printf(out, "  %c ", sign);
-    put_printable(out, line, false);
+    put_printable(out, line);
     buf_append_str(out, "\n");
 }
 
@@ -175,16 +170,16 @@ void change_put_text(struct buf *out, const struct change *c)
     char time[32];
     clock_format_utc(hdr->time_ms, time);
     buf_printf(out, "%s 0x%" PRIx64 " %s ", time, (uint64_t)hdr->zxid, operations[op->kind]);
-    put_printable(out, path_for_client(op->path), false);
+    put_printable(out, path_for_client(op->path));
     buf_printf(out, " session=0x%" PRIx64, (uint64_t)hdr->session_id);
     if (detail) {
         buf_printf(out, " detail=%s", detail);
     }
     if (c->identity) {
         buf_append_str(out, " ip=");
-        put_printable(out, slice_of_str(c->identity->ip), false);
+        put_printable(out, slice_of_str(c->identity->ip));
         buf_append_str(out, " user=");
-        put_printable(out, slice_of_str(c->identity->user), false);
+        put_printable(out, slice_of_str(c->identity->user));
     }
     buf_append_str(out, "\n");
     if (op->kind == TXN_OP_SET_ACL ||
@@ -202,7 +197,10 @@ void change_put_text(struct buf *out, const struct change *c)
 static void put_member(struct buf *out, const char *name, struct slice value)
 {
     buf_printf(out, ",\"%s\":\"", name);
-    put_printable(out, value, true);
+    struct buf text = BUF_EMPTY;
+    words_escape_unless(&text, value.data, slice_size(value), is_printable_in_json);
+    words_escape(out, text.data, text.len, WORDS_JSON);
+    buf_fini(&text);
     buf_append_str(out, "\"");
 }
 

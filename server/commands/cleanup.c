@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* zkserver cleanup: removes old snapshots and logs, as zkCleanup.sh does. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "server/commands/control_socket.h"
 #include "server/commands/process.h"
@@ -23,7 +23,7 @@
 
 struct options {
     struct tool_target target;
-    long count;      /* 0: not given */
+    int64_t count;   /* 0: not given */
     char *spare_dir; /* NULL: not given */
 };
 
@@ -45,14 +45,12 @@ static const char program_doc[] =
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
     struct options *options = state->input;
-    char *end;
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &options->target;
         return 0;
     case 'n':
-        options->count = strtol(arg, &end, 10);
-        if (end == arg || *end || options->count < PURGE_RETAIN_MIN) {
+        if (!number_parse(arg, 10, PURGE_RETAIN_MIN, INT64_MAX, &options->count)) {
             argp_error(state, "-n %s: count should be greater than or equal to %d", arg,
                        PURGE_RETAIN_MIN);
         }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/number.h"
 #include "common/owner.h"
 #include "common/shell_quote.h"
 #include "common/xalloc.h"
@@ -40,15 +41,12 @@ static const char program_doc[] =
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
     struct options *options = state->input;
-    char *end;
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &options->target;
         return 0;
     case 'm':
-        errno = 0;
-        options->myid = strtoll(arg, &end, 10);
-        if (end == arg || *end || errno != 0 || options->myid < 1) {
+        if (!number_parse(arg, 10, 1, INT64_MAX, &options->myid)) {
             argp_error(state, "--myid=%s: must be a number from 1 on", arg);
         }
         return 0;

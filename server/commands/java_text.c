@@ -17,14 +17,6 @@ static struct tm local_time(int64_t wall_ms)
     return tm;
 }
 
-void java_put_date(struct buf *out, int64_t wall_ms)
-{
-    struct tm tm = local_time(wall_ms);
-    char text[80];
-    strftime(text, sizeof(text), "%a %b %d %H:%M:%S %Z %Y", &tm);
-    buf_append_str(out, text);
-}
-
 void java_put_short_date(struct buf *out, int64_t wall_ms)
 {
     struct tm tm = local_time(wall_ms);

@@ -11,8 +11,6 @@
 #include "common/buf.h"
 #include "common/proto/txn.h"
 
-/* Thu Jan 01 00:00:00 UTC 1970, as Date.toString. */
-void java_put_date(struct buf *out, int64_t wall_ms);
 /* 1/1/70, 12:00:00 AM UTC, as DateFormat has it for an American. */
 void java_put_short_date(struct buf *out, int64_t wall_ms);
 /* Jan 1, 1970, 12:00:00 AM */

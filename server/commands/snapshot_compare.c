@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <argp.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -8,6 +7,7 @@
 #include <string.h>
 
 #include "common/line_read.h"
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "server/commands/snapshot_command.h"
 
@@ -48,10 +48,8 @@ static const char program_doc[] =
 
 static int64_t parse_threshold(struct argp_state *state, const char *arg)
 {
-    char *end;
-    errno = 0;
-    long long value = strtoll(arg, &end, 10);
-    if (errno != 0 || end == arg || *end || value < 0) {
+    int64_t value = 0;
+    if (!number_parse(arg, 10, 0, INT64_MAX, &value)) {
         argp_error(state, "%s is not a number of bytes or znodes", arg);
     }
     return value;

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "common/clock.h"
+#include "common/java_date.h"
+#include "common/proto/export.h"
 #include "common/xalloc.h"
 #include "server/commands/java_text.h"
 #include "server/commands/snapshot_command.h"
@@ -63,9 +65,8 @@ static void put_hex(struct buf *out, const char *name, int64_t value)
 
 static void put_when(struct buf *out, const char *name, int64_t wall_ms)
 {
-    buf_printf(out, "  %s = ", name);
-    java_put_date(out, wall_ms);
-    buf_append_str(out, "\n");
+    char date[JAVA_DATE_BYTES];
+    buf_printf(out, "  %s = %s\n", name, java_date_format(wall_ms, date));
 }
 
 static void put_data(struct buf *out, const struct snapshot_node *n)
@@ -120,17 +121,10 @@ static void print_text(const struct snapshot_nodes *s, bool with_data)
 
 static void print_json_string(const char *text)
 {
-    putchar('"');
-    for (const char *c = text; *c; c++) {
-        if (*c == '"' || *c == '\\') {
-            printf("\\%c", *c);
-        } else if ((unsigned char)*c < ' ') {
-            printf("\\u%04x", *c);
-        } else {
-            putchar(*c);
-        }
-    }
-    putchar('"');
+    struct buf quoted = BUF_EMPTY;
+    export_put_string(&quoted, slice_of_str(text));
+    fwrite(quoted.data, 1, quoted.len, stdout);
+    buf_fini(&quoted);
 }
 
 /* A directory is an array that begins with itself; the numbers of the inodes only have to differ. */

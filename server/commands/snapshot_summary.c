@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <argp.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/number.h"
 #include "server/commands/snapshot_command.h"
 
 enum { DEFAULT_DEPTH = 1 };
@@ -24,7 +24,6 @@ static const char program_doc[] =
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
     struct options *options = state->input;
-    char *end;
     if (key == ARGP_KEY_END && !options->path) {
         argp_error(state, "a snapshot file is needed");
     }
@@ -36,9 +35,8 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
     } else if (state->arg_num == 1) {
         options->znode = arg;
     } else if (state->arg_num == 2) {
-        errno = 0;
-        long depth = strtol(arg, &end, 10);
-        if (errno != 0 || end == arg || *end || depth < 0 || depth > INT_MAX) {
+        int64_t depth = 0;
+        if (!number_parse(arg, 10, 0, INT_MAX, &depth)) {
             argp_error(state, "%s is not a depth", arg);
         }
         options->depth = (int)depth;

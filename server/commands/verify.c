@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/number.h"
 #include "common/progress.h"
 #include "common/xalloc.h"
 #include "server/commands/verify_walk.h"
@@ -64,11 +65,10 @@ static bool report(char *error)
 static error_t parse_option(int key, char *arg, struct argp_state *state)
 {
     struct options *options = state->input;
-    char *end;
     switch (key) {
     case OPTION_DEPTH: {
-        long depth = strtol(arg, &end, 10);
-        if (end == arg || *end || depth < 0 || depth > INT_MAX) {
+        int64_t depth = 0;
+        if (!number_parse(arg, 10, 0, INT_MAX, &depth)) {
             argp_error(state, "%s is not a depth", arg);
         }
         options->depth = (int)depth;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/clock.h"
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "server/commands/probe.h"
 #include "common/proto/opcode.h"
@@ -65,12 +66,8 @@ static struct verify_request ring_pop(struct verify_session *s)
 static bool split_address(const char *address, char **host, int *port)
 {
     const char *colon = strrchr(address, ':');
-    if (!colon || colon == address) {
-        return false;
-    }
-    char *end;
-    long number = strtol(colon + 1, &end, 10);
-    if (end == colon + 1 || *end || number < 1 || number > 65535) {
+    int64_t number;
+    if (!colon || colon == address || !number_parse(colon + 1, 10, 1, 65535, &number)) {
         return false;
     }
     size_t len = (size_t)(colon - address);

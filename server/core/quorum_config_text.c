@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "common/assert.h"
+#include "common/number.h"
 #include "common/properties.h"
 #include "common/xalloc.h"
 #include "server/core/quorum_config.h"
@@ -15,24 +16,10 @@ static const char server_form[] =
 /* Behind the version of a static one. For Java's Properties it is a comment. */
 static const char since[] = "\n#since=";
 
-/* A decimal number of digits only, within [0, max]. */
-static bool parse_number(const char *s, size_t len, int64_t max, int64_t *out)
-{
-    int64_t value = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (s[i] < '0' || s[i] > '9' || value > (max - (s[i] - '0')) / 10) {
-            return false;
-        }
-        value = value * 10 + (s[i] - '0');
-    }
-    *out = value;
-    return len > 0;
-}
-
 static bool parse_port(const char *s, size_t len, int *out)
 {
     int64_t port;
-    if (!parse_number(s, len, 65535, &port)) {
+    if (!number_parse_digits(s, len, 10, 65535, &port)) {
         return false;
     }
     *out = (int)port;
@@ -44,7 +31,7 @@ static bool parse_key(const char *key, const char *prefix, int64_t *number)
 {
     size_t len = strlen(prefix);
     return strncmp(key, prefix, len) == 0 &&
-           parse_number(key + len, strlen(key + len), INT64_MAX, number);
+           number_parse_digits(key + len, strlen(key + len), 10, INT64_MAX, number);
 }
 
 bool quorum_config_is_key(const char *key)
@@ -242,7 +229,8 @@ static bool set_group(struct quorum_config *c, int64_t group, const char *value,
         const char *part;
         size_t len;
         int64_t sid;
-        if (!take_part(&p, end, &part, &len) || !parse_number(part, len, INT64_MAX, &sid)) {
+        if (!take_part(&p, end, &part, &len) ||
+            !number_parse_digits(part, len, 10, INT64_MAX, &sid)) {
             *error = "expected group.G=N[:N]...";
             return false;
         }
@@ -275,7 +263,7 @@ bool quorum_config_annotate(struct quorum_config *c, const char *key, const char
     if (!server) {
         return true; /* its line was left when the server went */
     }
-    if (!parse_number(value, strlen(value), INT32_MAX, &server->weight)) {
+    if (!number_parse_digits(value, strlen(value), 10, INT32_MAX, &server->weight)) {
         *error = "expected a weight of 0 or more";
         return false;
     }

@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/byte_order_mark.h"
+#include "common/number.h"
 
 enum { FILE_BYTES_MAX = 4096 };
 
@@ -19,28 +20,21 @@ static bool is_space(uint8_t c)
 
 static int parse(const uint8_t *at, const uint8_t *end, int64_t *value)
 {
-    int64_t number = 0;
     at += byte_order_mark_len(at, (size_t)(end - at));
     while (at < end && is_space(*at)) {
         at++;
     }
     const uint8_t *digits = at;
-    for (; at < end && *at >= '0' && *at <= '9'; at++) {
-        int digit = *at - '0';
-        if (number > (INT64_MAX - digit) / 10) {
-            return -EBADMSG;
-        }
-        number = number * 10 + digit;
+    while (at < end && *at >= '0' && *at <= '9') {
+        at++;
     }
-    bool has_digits = at > digits;
+    size_t len = (size_t)(at - digits);
     while (at < end && is_space(*at)) {
         at++;
     }
-    if (!has_digits || (at < end && *at != '\n')) {
-        return -EBADMSG;
-    }
-    *value = number;
-    return 0;
+    bool ok = (at == end || *at == '\n') &&
+              number_parse_digits((const char *)digits, len, 10, INT64_MAX, value);
+    return ok ? 0 : -EBADMSG;
 }
 
 int number_file_read(const struct fsops *fs, const char *dir, const char *name, int64_t *value)

@@ -23,8 +23,7 @@ static void expect(void (*put)(struct buf *, int64_t), int64_t wall_ms, const ch
 static void test_times(void **state)
 {
     (void)state;
-    expect(java_put_date, 0, "Thu Jan 01 00:00:00 UTC 1970");
-    expect(java_put_date, -1, "Wed Dec 31 23:59:59 UTC 1969");
+    expect(java_put_short_date, -1, "12/31/69, 11:59:59 PM UTC");
     expect(java_put_short_date, 0, "1/1/70, 12:00:00 AM UTC");
     expect(java_put_short_date, 1797524229999, "12/17/26, 4:17:09 PM UTC");
     expect(java_put_medium_date, 43200000, "Jan 1, 1970, 12:00:00 PM");

@@ -56,28 +56,6 @@ static void test_no_part_of_a_wrong_acl_is_taken(void **state)
     }
 }
 
-static void test_dates_are_javas(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *zone;
-        int64_t ms;
-        const char *text;
-    } cases[] = {
-        { "UTC", 0, "Thu Jan 01 00:00:00 UTC 1970" },
-        { "UTC", -1, "Wed Dec 31 23:59:59 UTC 1969" },
-        { "UTC", 1551957547999, "Thu Mar 07 11:19:07 UTC 2019" },
-        { "CET-1CEST,M3.5.0,M10.5.0/3", 1593604800000, "Wed Jul 01 14:00:00 CEST 2020" },
-    };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        char text[PRINT_DATE_BYTES];
-        setenv("TZ", cases[i].zone, 1);
-        tzset();
-        print_date(cases[i].ms, text);
-        assert_string_equal(text, cases[i].text);
-    }
-}
-
 static void test_watches_come_and_go(void **state)
 {
     (void)state;
@@ -116,7 +94,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_acl_entries),
         cmocka_unit_test(test_no_part_of_a_wrong_acl_is_taken),
-        cmocka_unit_test(test_dates_are_javas),
         cmocka_unit_test(test_watches_come_and_go),
         cmocka_unit_test(test_advice_fits_the_command),
     };

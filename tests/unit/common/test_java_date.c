@@ -18,6 +18,9 @@ static void test_the_date_is_local_and_rounded_down(void **state)
     tzset();
     assert_string_equal(java_date_format(999, text), "Thu Jan 01 01:00:00 CET 1970");
     assert_string_equal(java_date_format(-1, text), "Thu Jan 01 00:59:59 CET 1970");
+    setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+    tzset();
+    assert_string_equal(java_date_format(1593604800000, text), "Wed Jul 01 14:00:00 CEST 2020");
 }
 
 int main(void)
