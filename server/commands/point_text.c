@@ -107,150 +107,88 @@ static const char *parse_unix_time(const char *text, int64_t *wall_ms)
 
 /* ---- ages ------------------------------------------------------------------------------------ */
 
-/* Returns the length of the time unit `word` in milliseconds, or 0 if the word is not a unit. "M"
- * is not accepted, because it means months in other programs. */
-static int64_t find_unit_ms(const char *word, size_t len)
-{
-    static const struct {
-        const char *names[5];
-        int64_t ms;
-    } units[] = {
-        { { "ms" }, 1 },
-        { { "s", "sec", "secs", "second", "seconds" }, 1000 },
-        { { "m", "min", "mins", "minute", "minutes" }, 60000 },
-        { { "h", "hr", "hrs", "hour", "hours" }, 3600000 },
-        { { "d", "day", "days" }, 86400000 },
-        { { "w", "week", "weeks" }, 604800000 },
-    };
-    for (size_t i = 0; i < COUNT(units); i++) {
-        for (size_t k = 0; k < COUNT(units[i].names) && units[i].names[k]; k++) {
-            if (strlen(units[i].names[k]) == len && strncmp(units[i].names[k], word, len) == 0) {
-                return units[i].ms;
-            }
-        }
-    }
-    return 0;
-}
-
-/* Parses an age such as "10m", "1h30m", "-1.5h" or "2 days ago", and sets *wall_ms to now_ms minus
- * that age. Returns false if the text is not an age. */
+/* Parses an age such as "10min" or "1h30m", and sets *wall_ms to now_ms minus that age. Returns
+ * false if the text is not an age. */
 static bool parse_age(const char *at, int64_t now_ms, int64_t *wall_ms)
 {
+    static const struct {
+        const char *name;
+        int64_t ms;
+    } units[] = {
+        { "s", 1000 }, { "min", 60000 }, { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 }
+    };
     *wall_ms = now_ms;
-    if (*at == '-') {
-        at++;
-    }
     do {
         int64_t count;
-        int thousandths = 0;
+        size_t i = 0;
         at = parse_number(at, 10, &count);
-        if (!at) {
+        while (at && i < COUNT(units) && strncmp(at, units[i].name, strlen(units[i].name)) != 0) {
+            i++;
+        }
+        if (!at || i == COUNT(units) || count > *wall_ms / units[i].ms) {
             return false;
         }
-        at = skip_blanks(parse_fraction(at, &thousandths));
-        int64_t unit_ms = find_unit_ms(at, word_length(at));
-        if (unit_ms == 0 || count > *wall_ms / unit_ms) {
-            return false;
-        }
-        *wall_ms -= count * unit_ms + thousandths * unit_ms / 1000;
-        at = skip_blanks(at + word_length(at));
-    } while (*at && strcmp(at, "ago") != 0);
+        *wall_ms -= count * units[i].ms;
+        at += strlen(units[i].name);
+    } while (*at);
     return true;
 }
 
 /* ---- times ----------------------------------------------------------------------------------- */
 
-/* The parts of a date and time that have been parsed so far. The parser accepts them in varying
- * order, because the order in which date(1) prints them depends on the locale. */
 struct parts {
-    struct tm tm; /* the year, month, day, weekday and hour are -1 until they are parsed */
+    struct tm tm; /* the year and the weekday are -1 if the text has none */
     int ms;
     bool has_offset;
     const char *zone; /* a time zone abbreviation such as CET, or NULL */
 };
-
-/* Parses a time of day of the form HH:MM[:SS[.fraction]]. Returns a pointer to the rest of the
- * text, or NULL on error. */
-static const char *parse_clock(const char *at, struct parts *p)
-{
-    at = p->tm.tm_hour < 0 ? strptime(at, "%H:%M", &p->tm) : NULL;
-    if (at && *at == ':') {
-        at = strptime(at, ":%S", &p->tm);
-        at = at ? parse_fraction(at, &p->ms) : NULL;
-    }
-    return at;
-}
-
-static const char *parse_digits(const char *at, struct parts *p)
-{
-    int64_t number;
-    struct tm date = { 0 };
-    const char *end = parse_number(at, 10, &number);
-    if (!end || *end == ':') {
-        return parse_clock(at, p);
-    }
-    if (*end == '-' && end - at == 4 && p->tm.tm_year < 0 && p->tm.tm_mon < 0) {
-        end = strptime(at, "%Y-%m-%d", &date);
-        p->tm.tm_year = date.tm_year;
-        p->tm.tm_mon = date.tm_mon;
-        p->tm.tm_mday = date.tm_mday;
-        return end && *end == 'T' ? parse_clock(end + 1, p) : end;
-    }
-    if (end - at == 4 && p->tm.tm_year < 0) {
-        p->tm.tm_year = (int)number - 1900;
-    } else if (end - at <= 2 && p->tm.tm_mday < 0) {
-        p->tm.tm_mday = (int)number;
-    } else {
-        return NULL;
-    }
-    return end;
-}
 
 static bool is_word(const char *at, const char *word)
 {
     return word_length(at) == strlen(word) && strncasecmp(at, word, strlen(word)) == 0;
 }
 
-static const char *parse_word(const char *at, struct parts *p)
+/* Parses what may follow the minutes: seconds, AM or PM, a zone, and the year. Returns a pointer to
+ * the rest of the text, or NULL on error. */
+static const char *parse_tail(const char *at, struct parts *p)
 {
-    const char *end = at + word_length(at);
-    struct tm *tm = &p->tm;
-    struct tm name = { 0 };
-    if (tm->tm_wday < 0 && strptime(at, "%a", &name) == end) {
-        tm->tm_wday = name.tm_wday;
-    } else if (tm->tm_mon < 0 && strptime(at, "%b", &name) == end) {
-        tm->tm_mon = name.tm_mon;
-    } else if (is_word(at, "AM") || is_word(at, "PM")) {
-        if (tm->tm_hour < 1 || tm->tm_hour > 12) {
+    if (*at == ':') {
+        at = strptime(at, ":%S", &p->tm);
+        if (!at) {
             return NULL;
         }
-        tm->tm_hour = tm->tm_hour % 12 + (is_word(at, "PM") ? 12 : 0);
-    } else if (p->zone || tm->tm_hour < 0) {
-        return NULL;
-    } else {
-        p->zone = at;
+        at = parse_fraction(at, &p->ms);
     }
-    return end;
+    at = skip_blanks(at);
+    if ((is_word(at, "AM") || is_word(at, "PM")) && p->tm.tm_hour >= 1 && p->tm.tm_hour <= 12) {
+        p->tm.tm_hour = p->tm.tm_hour % 12 + (is_word(at, "PM") ? 12 : 0);
+        at = skip_blanks(at + 2);
+    }
+    p->has_offset = *at == '+' || *at == '-';
+    p->zone = word_length(at) > 0 ? at : NULL;
+    at = p->has_offset ? strptime(at, "%z", &p->tm) : at + word_length(at);
+    return at && p->tm.tm_year < 0 ? strptime(at, " %Y", &p->tm) : at;
 }
 
-static bool parse_parts(const char *at, struct parts *p)
+static bool parse_parts(const char *text, struct parts *p)
 {
-    while (at && *(at += strspn(at, " ,\t\r\n"))) {
-        if (isdigit((unsigned char)*at)) {
-            at = parse_digits(at, p);
-        } else if (isalpha((unsigned char)*at)) {
-            at = parse_word(at, p);
-        } else if ((*at == '+' || *at == '-') && p->tm.tm_hour >= 0 && !p->has_offset) {
-            at = strptime(at, "%z", &p->tm);
-            p->has_offset = true;
-        } else {
-            return false;
+    /* ISO 8601, and the orders in which date(1) prints in the English locales. */
+    static const char *const forms[] = { "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M", "%b %d %H:%M",
+                                         "%d %b %H:%M",    "%d %b %Y %H:%M", "%d %b, %Y %H:%M",
+                                         "%Y-%m-%d" };
+    struct tm day = { .tm_wday = -1 };
+    const char *date = strptime(text, " %a", &day);
+    date = date ? skip_blanks(date + (*date == ',')) : text;
+    for (size_t i = 0; i < COUNT(forms); i++) {
+        *p = (struct parts){ .tm = { .tm_year = -1 } };
+        const char *at = strptime(date, forms[i], &p->tm);
+        if (at) {
+            at = strchr(forms[i], ':') ? parse_tail(at, p) : at;
+            p->tm.tm_wday = day.tm_wday;
+            return at && !*skip_blanks(at) && p->tm.tm_year >= 0;
         }
     }
-    if (p->tm.tm_hour < 0) {
-        p->tm.tm_hour = 0;
-    }
-    return at && p->tm.tm_year >= 0 && p->tm.tm_mon >= 0 && p->tm.tm_mday >= 0;
+    return false;
 }
 
 /* Returns true if mktime or timegm has kept the given day, hour and weekday. These functions
@@ -280,9 +218,7 @@ static const char *convert_local(const struct parts *p, int64_t *seconds)
 
 static const char *parse_time(const char *text, int64_t *wall_ms)
 {
-    struct parts p = {
-        .tm = { .tm_year = -1, .tm_mon = -1, .tm_mday = -1, .tm_wday = -1, .tm_hour = -1 }
-    };
+    struct parts p;
     if (!parse_parts(text, &p)) {
         return no_point;
     }
