@@ -10,9 +10,9 @@
 #include "common/clock.h"
 #include "common/host_lookup.h"
 #include "common/list.h"
-#include "common/worker.h"
 #include "common/xalloc.h"
 #include "server/net/peer_address.h"
+#include "server/net/worker_pool.h"
 
 _Static_assert(sizeof(struct sockaddr_in) == 16, "resolver_address_len");
 _Static_assert(sizeof(struct sockaddr_in6) == 28, "resolver_address_len");
@@ -35,17 +35,10 @@ struct known_name {
         *overdue; /* while this lookup runs, no other is begun; NULL: none */
 };
 
-/* Its queue, and how many queries it has not answered. */
-struct resolver_thread {
-    struct resolver *resolver;
-    struct worker worker;
-    int pending; /* the loop's */
-};
-
 struct resolver_query {
     struct queue_item item; /* first */
     struct resolver *resolver;
-    struct resolver_thread *thread; /* NULL: none */
+    int thread; /* an index into the pool; -1: none */
     char *host;
     int port;
     resolver_answer_fn *fn; /* the loop's; NULL: the result only updates the known name */
@@ -58,9 +51,8 @@ struct resolver_query {
 
 struct resolver {
     struct loop *loop;
-    struct resolver_thread threads[THREADS];
-    struct thread_queue answered;
-    struct loop_io answered_io;
+    struct worker_pool pool;
+    int pending[THREADS]; /* how many queries each thread has not answered; the loop's */
     atomic_bool is_stopping;
     struct list known; /* struct known_name.link; the least recently used is first */
     int known_count;
@@ -206,68 +198,38 @@ static void free_query(struct resolver_query *q)
 }
 
 /* In a thread. What nobody waits for any more is not looked up. */
-static void handle(void *arg, struct queue_item *chain)
-{
-    const struct resolver_thread *t = arg;
-    struct resolver *r = t->resolver;
-    while (chain) {
-        struct resolver_query *q = (struct resolver_query *)chain;
-        chain = chain->next;
-        if (!atomic_load(&r->is_stopping) && !atomic_load(&q->is_cancelled)) {
-            look_up(q, 0);
-            q->is_looked_up = true;
-        }
-        thread_queue_push(&r->answered, &q->item);
-    }
-}
-
-static void on_answered(void *arg, uint32_t events)
+static bool work(void *arg, struct queue_item *job)
 {
     struct resolver *r = arg;
-    (void)events;
-    struct queue_item *item = thread_queue_pop_all(&r->answered);
-    while (item) {
-        struct resolver_query *q = (struct resolver_query *)item;
-        item = item->next;
-        if (q->thread) {
-            q->thread->pending--;
-        }
-        if (q->is_looked_up) {
-            merge_known(r, q);
-        }
-        if (q->fn) {
-            q->fn(q->arg, &q->answer);
-        }
-        free_query(q);
+    struct resolver_query *q = (struct resolver_query *)job;
+    if (!atomic_load(&r->is_stopping) && !atomic_load(&q->is_cancelled)) {
+        look_up(q, 0);
+        q->is_looked_up = true;
     }
+    return true;
 }
 
-/* Those before number. */
-static void stop_threads(struct resolver *r, int number)
+static void on_answered(void *arg, struct queue_item *job)
 {
-    while (number-- > 0) {
-        worker_stop(&r->threads[number].worker);
+    struct resolver *r = arg;
+    struct resolver_query *q = (struct resolver_query *)job;
+    if (q->thread >= 0) {
+        r->pending[q->thread]--;
     }
+    if (q->is_looked_up) {
+        merge_known(r, q);
+    }
+    if (q->fn) {
+        q->fn(q->arg, &q->answer);
+    }
+    free_query(q);
 }
 
-static int start_threads(struct resolver *r)
+static int least_busy(const struct resolver *r)
 {
-    for (int i = 0; i < THREADS; i++) {
-        r->threads[i].resolver = r;
-        int err = worker_start(&r->threads[i].worker, "zk-resolve", handle, &r->threads[i]);
-        if (err < 0) {
-            stop_threads(r, i);
-            return err;
-        }
-    }
-    return 0;
-}
-
-static struct resolver_thread *least_busy(struct resolver *r)
-{
-    struct resolver_thread *best = &r->threads[0];
+    int best = 0;
     for (int i = 1; i < THREADS; i++) {
-        best = r->threads[i].pending < best->pending ? &r->threads[i] : best;
+        best = r->pending[i] < r->pending[best] ? i : best;
     }
     return best;
 }
@@ -278,36 +240,21 @@ int resolver_start(struct loop *loop, struct resolver **out)
     r->loop = loop;
     list_init(&r->known);
     atomic_init(&r->is_stopping, false);
-    int err = thread_queue_init(&r->answered);
+    r->pool =
+        (struct worker_pool){ .count = THREADS, .work = work, .on_done = on_answered, .arg = r };
+    int err = worker_pool_start(&r->pool, loop, "zk-resolve");
     if (err < 0) {
-        goto err_free;
-    }
-    r->answered_io = (struct loop_io){ thread_queue_fd(&r->answered), EPOLLIN, on_answered, r };
-    err = loop_io_add(loop, &r->answered_io);
-    if (err < 0) {
-        goto err_queue;
-    }
-    err = start_threads(r);
-    if (err < 0) {
-        goto err_io;
+        free(r);
+        return err;
     }
     *out = r;
     return 0;
-
-err_io:
-    loop_io_remove(loop, &r->answered_io);
-err_queue:
-    thread_queue_fini(&r->answered);
-err_free:
-    free(r);
-    return err;
 }
 
 void resolver_stop(struct resolver *r)
 {
     atomic_store(&r->is_stopping, true);
-    stop_threads(r, THREADS);
-    struct queue_item *item = thread_queue_pop_all(&r->answered);
+    struct queue_item *item = worker_pool_stop(&r->pool);
     while (item) {
         struct resolver_query *q = (struct resolver_query *)item;
         item = item->next;
@@ -317,8 +264,6 @@ void resolver_stop(struct resolver *r)
     list_for_each_safe (it, next, &r->known) {
         forget(r, list_entry(it, struct known_name, link));
     }
-    loop_io_remove(r->loop, &r->answered_io);
-    thread_queue_fini(&r->answered);
     free(r);
 }
 
@@ -340,11 +285,12 @@ struct resolver_query *resolver_ask(struct resolver *r, const char *host, int po
         loop_timer_set(r->loop, &q->patience, clock_now_ms() + PATIENCE_MS);
     }
     if (q->answer.count > 0) {
-        thread_queue_push(&r->answered, &q->item);
+        q->thread = -1;
+        thread_queue_push(&r->pool.done, &q->item);
     } else {
         q->thread = least_busy(r);
-        q->thread->pending++;
-        worker_push(&q->thread->worker, &q->item);
+        r->pending[q->thread]++;
+        worker_push(&r->pool.workers[q->thread], &q->item);
     }
     return q;
 }

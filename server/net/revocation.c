@@ -5,25 +5,17 @@
 #include <stdlib.h>
 
 #include "common/security/certificate_status.h"
-#include "common/worker.h"
 #include "common/xalloc.h"
+#include "server/net/worker_pool.h"
 
 enum { THREADS = 4 };
 
-struct revocation_thread {
-    struct revocation *revocation;
-    struct worker worker;
-};
-
 struct revocation {
-    struct loop *loop;
     bool by_ocsp;
     struct revocation_cache authorities; /* the CRL cache, shared by the worker threads */
-    struct revocation_thread threads[THREADS];
+    struct worker_pool pool;
     /* The index of the thread that got the latest OCSP check, for round-robin assignment. */
     unsigned next;
-    struct thread_queue answered;
-    struct loop_io answered_io;
     atomic_bool is_stopping;
 };
 
@@ -34,24 +26,20 @@ static bool is_wanted(const struct revocation *r, const struct revocation_check 
     return !atomic_load(&r->is_stopping) && !atomic_load(&c->is_abandoned);
 }
 
-static void handle(void *arg, struct queue_item *chain)
+static bool work(void *arg, struct queue_item *job)
 {
-    struct revocation_thread *t = arg;
-    while (chain) {
-        struct revocation_check *c = (struct revocation_check *)chain;
-        chain = chain->next;
-        int i = 0;
-        while (i + 1 < sk_X509_num(c->chain) && is_wanted(t->revocation, c) &&
-               certificate_status_is_good(&t->revocation->authorities, t->revocation->by_ocsp,
-                                          sk_X509_value(c->chain, i),
-                                          sk_X509_value(c->chain, i + 1), c->refusal)) {
-            i++;
-        }
-        if (i + 1 >= sk_X509_num(c->chain)) {
-            c->refusal[0] = '\0';
-        }
-        thread_queue_push(&t->revocation->answered, &c->item);
+    struct revocation *r = arg;
+    struct revocation_check *c = (struct revocation_check *)job;
+    int i = 0;
+    while (i + 1 < sk_X509_num(c->chain) && is_wanted(r, c) &&
+           certificate_status_is_good(&r->authorities, r->by_ocsp, sk_X509_value(c->chain, i),
+                                      sk_X509_value(c->chain, i + 1), c->refusal)) {
+        i++;
     }
+    if (i + 1 >= sk_X509_num(c->chain)) {
+        c->refusal[0] = '\0';
+    }
+    return true;
 }
 
 /* ---- event loop thread ----------------------------------------------------------------------- */
@@ -63,79 +51,34 @@ static void free_check(struct revocation_check *c)
     free(c);
 }
 
-static void take_answers(struct revocation *r, bool tells)
+static void on_answered(void *arg, struct queue_item *job)
 {
-    struct queue_item *item = thread_queue_pop_all(&r->answered);
-    while (item) {
-        struct revocation_check *c = (struct revocation_check *)item;
-        item = item->next;
-        c->is_answered = true;
-        if (atomic_load(&c->is_abandoned)) {
-            free_check(c);
-        } else if (tells) {
-            c->fn(c->arg);
-        }
+    struct revocation *r = arg;
+    struct revocation_check *c = (struct revocation_check *)job;
+    c->is_answered = true;
+    if (atomic_load(&c->is_abandoned)) {
+        free_check(c);
+    } else if (!atomic_load(&r->is_stopping)) {
+        c->fn(c->arg);
     }
-}
-
-static void on_answered(void *arg, uint32_t events)
-{
-    (void)events;
-    take_answers(arg, true);
-}
-
-/* Stops the first `number` worker threads, and frees the cache that they share. */
-static void stop_threads(struct revocation *r, int number)
-{
-    while (number-- > 0) {
-        worker_stop(&r->threads[number].worker);
-    }
-    revocation_cache_fini(&r->authorities);
-}
-
-static int start_threads(struct revocation *r)
-{
-    revocation_cache_init(&r->authorities, &r->is_stopping);
-    for (int i = 0; i < THREADS; i++) {
-        r->threads[i].revocation = r;
-        int err = worker_start(&r->threads[i].worker, "zk-revocation", handle, &r->threads[i]);
-        if (err < 0) {
-            stop_threads(r, i);
-            return err;
-        }
-    }
-    return 0;
 }
 
 int revocation_start(struct loop *loop, bool by_ocsp, struct revocation **out)
 {
     struct revocation *r = xcalloc(1, sizeof(*r));
-    r->loop = loop;
     r->by_ocsp = by_ocsp;
     atomic_init(&r->is_stopping, false);
-    int err = thread_queue_init(&r->answered);
+    revocation_cache_init(&r->authorities, &r->is_stopping);
+    r->pool =
+        (struct worker_pool){ .count = THREADS, .work = work, .on_done = on_answered, .arg = r };
+    int err = worker_pool_start(&r->pool, loop, "zk-revocation");
     if (err < 0) {
-        goto err_free;
-    }
-    r->answered_io = (struct loop_io){ thread_queue_fd(&r->answered), EPOLLIN, on_answered, r };
-    err = loop_io_add(loop, &r->answered_io);
-    if (err < 0) {
-        goto err_queue;
-    }
-    err = start_threads(r);
-    if (err < 0) {
-        goto err_io;
+        revocation_cache_fini(&r->authorities);
+        free(r);
+        return err;
     }
     *out = r;
     return 0;
-
-err_io:
-    loop_io_remove(loop, &r->answered_io);
-err_queue:
-    thread_queue_fini(&r->answered);
-err_free:
-    free(r);
-    return err;
 }
 
 void revocation_stop(struct revocation *r)
@@ -144,20 +87,22 @@ void revocation_stop(struct revocation *r)
         return;
     }
     atomic_store(&r->is_stopping, true);
-    stop_threads(r, THREADS);
-    take_answers(r, false);
-    loop_io_remove(r->loop, &r->answered_io);
-    thread_queue_fini(&r->answered);
+    for (struct queue_item *left = worker_pool_stop(&r->pool); left;) {
+        struct queue_item *job = left;
+        left = left->next;
+        on_answered(r, job);
+    }
+    revocation_cache_fini(&r->authorities);
     free(r);
 }
 
 /* Chooses the thread that checks a certificate. With CRLs, the issuer determines the thread, so
  * that a slow CA blocks only one thread. OCSP responders are queried so often that those checks are
  * spread over all threads. */
-static struct revocation_thread *thread_for(struct revocation *r, X509 *certificate)
+static struct worker *thread_for(struct revocation *r, X509 *certificate)
 {
     r->next = (r->next + 1) % THREADS;
-    return &r->threads[r->by_ocsp ? r->next : X509_issuer_name_hash(certificate) % THREADS];
+    return &r->pool.workers[r->by_ocsp ? r->next : X509_issuer_name_hash(certificate) % THREADS];
 }
 
 struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * chain,
@@ -172,7 +117,7 @@ struct revocation_check *revocation_ask(struct revocation *r, STACK_OF(X509) * c
      * every certificate has been found valid, and so it remains if the server stops before that. */
     snprintf(c->refusal, sizeof(c->refusal), "TLS: certificate refused, nobody was asked about it");
     atomic_init(&c->is_abandoned, false);
-    worker_push(&thread_for(r, sk_X509_value(chain, 0))->worker, &c->item);
+    worker_push(thread_for(r, sk_X509_value(chain, 0)), &c->item);
     return c;
 }
 

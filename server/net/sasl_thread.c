@@ -103,23 +103,20 @@ static void take_token(struct sasl_talk *talk)
     talk->token = answer;
 }
 
-static void handle(void *arg, struct queue_item *chain)
+static bool work(void *arg, struct queue_item *job)
 {
-    struct sasl_thread *t = arg;
-    while (chain) {
-        struct sasl_talk *talk = (struct sasl_talk *)chain;
-        chain = chain->next;
-        if (talk->is_over) {
-            free_talk(talk);
-        } else {
-            /* Skip abandoned logins. While the KDC is unresponsive, logins time out and are
-             * retried, and the old attempts must not pile up in this thread. */
-            if (!atomic_load(&talk->is_abandoned)) {
-                take_token(talk);
-            }
-            thread_queue_push(&t->answered, &talk->item);
-        }
+    struct sasl_talk *talk = (struct sasl_talk *)job;
+    (void)arg;
+    if (talk->is_over) {
+        free_talk(talk);
+        return false;
     }
+    /* Skip abandoned logins. While the KDC is unresponsive, logins time out and are retried, and
+     * the old attempts must not pile up in this thread. */
+    if (!atomic_load(&talk->is_abandoned)) {
+        take_token(talk);
+    }
+    return true;
 }
 
 /* ---- event loop thread ----------------------------------------------------------------------- */
@@ -127,65 +124,38 @@ static void handle(void *arg, struct queue_item *chain)
 static void send_to_end(struct sasl_talk *talk)
 {
     talk->is_over = true;
-    worker_push(&talk->thread->worker, &talk->item);
+    worker_push(&talk->thread->pool.workers[0], &talk->item);
 }
 
-static void on_answered(void *arg, uint32_t events)
+static void on_answered(void *arg, struct queue_item *job)
 {
-    (void)events;
-    struct sasl_thread *t = arg;
-    struct queue_item *item = thread_queue_pop_all(&t->answered);
-    while (item) {
-        struct sasl_talk *talk = (struct sasl_talk *)item;
-        item = item->next;
-        talk->is_with_thread = false;
-        if (atomic_load(&talk->is_abandoned)) {
-            send_to_end(talk);
-        } else {
-            talk->fn(talk->arg);
-        }
+    struct sasl_talk *talk = (struct sasl_talk *)job;
+    (void)arg;
+    talk->is_with_thread = false;
+    if (atomic_load(&talk->is_abandoned)) {
+        send_to_end(talk);
+    } else {
+        talk->fn(talk->arg);
     }
 }
 
 int sasl_thread_start(struct sasl_thread *t, struct loop *loop)
 {
-    t->loop = loop;
-    int err = thread_queue_init(&t->answered);
-    if (err < 0) {
-        return err;
-    }
-    t->answered_io = (struct loop_io){ thread_queue_fd(&t->answered), EPOLLIN, on_answered, t };
-    err = loop_io_add(loop, &t->answered_io);
-    if (err < 0) {
-        goto err_queue;
-    }
-    err = worker_start(&t->worker, "zk-sasl", handle, t);
-    if (err < 0) {
-        goto err_io;
-    }
-    return 0;
-
-err_io:
-    loop_io_remove(loop, &t->answered_io);
-err_queue:
-    thread_queue_fini(&t->answered);
-    return err;
+    t->pool = (struct worker_pool){ .count = 1, .work = work, .on_done = on_answered };
+    return worker_pool_start(&t->pool, loop, "zk-sasl");
 }
 
 void sasl_thread_stop(struct sasl_thread *t)
 {
-    worker_stop(&t->worker);
+    struct queue_item *item = worker_pool_stop(&t->pool);
     /* The worker thread has exited, so the logins that it has returned can be freed on this
      * thread. */
-    struct queue_item *item = thread_queue_pop_all(&t->answered);
     while (item) {
         struct sasl_talk *talk = (struct sasl_talk *)item;
         item = item->next;
         zk_assert(atomic_load(&talk->is_abandoned));
         free_talk(talk);
     }
-    loop_io_remove(t->loop, &t->answered_io);
-    thread_queue_fini(&t->answered);
 }
 
 struct sasl_talk *sasl_talk_new(struct sasl_thread *t, const struct sasl_identity *identity,
@@ -214,7 +184,7 @@ void sasl_talk_say(struct sasl_talk *talk, const uint8_t *token, size_t len)
     forget_token(talk);
     buf_append(&talk->token, token, len);
     talk->is_with_thread = true;
-    worker_push(&talk->thread->worker, &talk->item);
+    worker_push(&talk->thread->pool.workers[0], &talk->item);
 }
 
 void sasl_talk_free(struct sasl_talk *talk)

@@ -14,17 +14,12 @@
 #include <stdbool.h>
 
 #include "common/buf.h"
-#include "common/thread_queue.h"
-#include "common/worker.h"
 #include "common/security/sasl_client.h"
-#include "server/net/loop.h"
 #include "server/net/sasl_login.h"
+#include "server/net/worker_pool.h"
 
 struct sasl_thread {
-    struct loop *loop;
-    struct worker worker;
-    struct thread_queue answered;
-    struct loop_io answered_io;
+    struct worker_pool pool;
 };
 
 /* The state of one SASL login. The worker thread owns it from a call of sasl_talk_say until the

@@ -33,9 +33,9 @@ static void set_timer(struct sasl_service *all)
             ? NULL
             : list_entry(all->unfinished.next, struct client_login, by_age);
     if (oldest) {
-        loop_timer_set(all->accepting.loop, &all->timer, oldest->deadline_ms);
+        loop_timer_set(all->accepting.pool.loop, &all->timer, oldest->deadline_ms);
     } else {
-        loop_timer_cancel(all->accepting.loop, &all->timer);
+        loop_timer_cancel(all->accepting.pool.loop, &all->timer);
     }
 }
 
