@@ -346,11 +346,6 @@ err_free:
     return err;
 }
 
-int tls_terminator_port(const struct tls_terminator *f)
-{
-    return f->listener.port;
-}
-
 int64_t tls_terminator_not_after_s(const struct tls_terminator *f)
 {
     return atomic_load(&f->source.not_after_s);

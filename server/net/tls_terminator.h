@@ -34,8 +34,6 @@ struct tls_terminator_options {
  * to is borrowed. Returns 0 on success. If TLS cannot be set up, logs an error and returns
  * -EKEYREJECTED. Returns another -errno if the port cannot be served. */
 int tls_terminator_open(const struct tls_terminator_options *options, struct tls_terminator **out);
-/* Returns the number of the port that the terminator listens on. */
-int tls_terminator_port(const struct tls_terminator *f);
 /* Returns the time at which the server's certificate expires, in seconds since 1970. Any thread may
  * call this. */
 int64_t tls_terminator_not_after_s(const struct tls_terminator *f);

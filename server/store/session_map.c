@@ -60,11 +60,6 @@ void session_map_remove(struct session_map *m, int64_t session_id)
     }
 }
 
-bool session_map_has(const struct session_map *m, int64_t session_id)
-{
-    return find(m, session_id) != NULL;
-}
-
 static int compare_ids(const void *a, const void *b)
 {
     int64_t x = ((const struct saved_session *)a)->session_id;

@@ -28,7 +28,6 @@ void session_map_fini(struct session_map *m);
 void session_map_set(struct session_map *m, int64_t session_id, int32_t timeout_ms);
 /* An unknown id is fine. */
 void session_map_remove(struct session_map *m, int64_t session_id);
-bool session_map_has(const struct session_map *m, int64_t session_id);
 /* All of them, ascending by id; the caller frees the array. */
 struct saved_session *session_map_list(const struct session_map *m, size_t *count);
 

@@ -59,14 +59,15 @@ static void use(const struct config *cfg)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct config_report report = { 0 };
-    struct config *cfg = config_parse((const char *)data, len, "fuzz", &report);
+    struct config *cfg = config_parse((const char *)data, len, "fuzz", CONFIG_SCOPE_ALL, &report);
     zk_assert((cfg == NULL) == (report.error_count > 0));
     config_report_fini(&report);
     if (cfg) {
         use(cfg);
         forget_secrets(cfg);
         char *first = print(cfg);
-        struct config *again = config_parse(first, strlen(first), "again", &report);
+        struct config *again =
+            config_parse(first, strlen(first), "again", CONFIG_SCOPE_ALL, &report);
         zk_assert(again != NULL);
         char *second = print(again);
         zk_assert(strcmp(first, second) == 0);

@@ -11,16 +11,20 @@
 #include "common/xalloc.h"
 #include "server/core/reads.h"
 #include "server/core/zxid.h"
-#include "server/store/session_map.h"
 #include "server/tree/ephemerals.h"
 #include "tests/sim/outcome.h"
 #include "tests/sim/world.h"
 
+struct id_set {
+    int64_t *ids;
+    size_t count;
+};
+
 struct replay {
     struct world *w;
     struct data_tree *tree;
-    struct session_map sessions; /* open ones */
-    struct session_map ended;    /* of those that may have been local before */
+    struct id_set sessions; /* open ones */
+    struct id_set ended;    /* of those that may have been local before */
     struct apply_result result;
     int64_t zxid;    /* of the txn that is being applied */
     struct op **ops; /* of the truth, by zxid */
@@ -84,11 +88,37 @@ static void check_session_order(const struct replay *r, const struct txn *txn)
     }
 }
 
+static int64_t *find_id(const struct id_set *set, int64_t id)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        if (set->ids[i] == id) {
+            return &set->ids[i];
+        }
+    }
+    return NULL;
+}
+
+static void add_id(struct id_set *set, int64_t id)
+{
+    if (!find_id(set, id)) {
+        set->ids = xrealloc(set->ids, (set->count + 1) * sizeof(*set->ids));
+        set->ids[set->count++] = id;
+    }
+}
+
+static void remove_id(struct id_set *set, int64_t id)
+{
+    int64_t *found = find_id(set, id);
+    if (found) {
+        *found = set->ids[--set->count];
+    }
+}
+
 /* A local session is in no history before it makes an ephemeral. */
 static bool is_open(const struct replay *r, int64_t id)
 {
-    bool may_be_local = r->w->plan.has_local_sessions && !session_map_has(&r->ended, id);
-    return session_map_has(&r->sessions, id) || may_be_local;
+    bool may_be_local = r->w->plan.has_local_sessions && !find_id(&r->ended, id);
+    return find_id(&r->sessions, id) || may_be_local;
 }
 
 /* W1: nobody writes after the end of its session, and nothing of it remains. */
@@ -96,13 +126,13 @@ static void follow_sessions(struct replay *r, const struct txn *txn)
 {
     int64_t id = txn->hdr.session_id;
     if (txn->hdr.type == OP_CREATE_SESSION) {
-        session_map_set(&r->sessions, id, txn->body.create_session.timeout_ms);
+        add_id(&r->sessions, id);
         if (r->w->plan.has_local_sessions) {
             world_saw(r->w, SEEN_UPGRADE);
         }
     } else if (txn->hdr.type == OP_CLOSE_SESSION) {
-        session_map_remove(&r->sessions, id);
-        session_map_set(&r->ended, id, 0);
+        remove_id(&r->sessions, id);
+        add_id(&r->ended, id);
         if (ephemerals_find(r->tree, id)) {
             sim_fail(r->w,
                      "0x%" PRIx64 ": session 0x%" PRIx64 " has ended, its ephemerals have not",
@@ -115,7 +145,7 @@ static void follow_sessions(struct replay *r, const struct txn *txn)
                  id);
     } else {
         check_session_order(r, txn);
-        if (!session_map_has(&r->sessions, id)) {
+        if (!find_id(&r->sessions, id)) {
             world_saw(r->w, SEEN_LOCAL_WRITE);
         }
     }
@@ -447,8 +477,7 @@ static void begin_anew(struct replay *r)
 {
     r->tree->last_zxid = r->w->truth.restored_zxid; /* it may be the start of an epoch */
     data_tree_kill_orphans(r->tree, is_nobodys, NULL);
-    session_map_fini(&r->sessions);
-    session_map_init(&r->sessions);
+    r->sessions.count = 0;
     r->is_restored = true;
 }
 
@@ -458,8 +487,6 @@ void replay_committed(struct world *w)
     struct data_tree_config config = { .hash_seed = w->seed, .extended_types = true };
     struct replay r = { .w = w, .tree = data_tree_new(&config) };
     struct txn txn;
-    session_map_init(&r.sessions);
-    session_map_init(&r.ended);
     r.tree->observer = (struct tree_observer){ .changed = note_change, .arg = &r };
     sort_ops(&r);
     for (int64_t i = 0; i < t->committed_count; i++) {
@@ -479,7 +506,7 @@ void replay_committed(struct world *w)
     }
     free(r.ops);
     apply_result_fini(&r.result);
-    session_map_fini(&r.sessions);
-    session_map_fini(&r.ended);
+    free(r.sessions.ids);
+    free(r.ended.ids);
     data_tree_free(r.tree);
 }

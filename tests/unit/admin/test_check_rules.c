@@ -57,7 +57,7 @@ static void expect(const char *lines, struct check_facts facts, const char *plai
 {
     char *text = xasprintf("dataDir=/d\nclientPort=2181\n%s", lines);
     struct config_report report = { 0 };
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     assert_non_null(cfg);
     facts.cfg = cfg;
     facts.self = quorum_config_find(cfg->members, 1);

@@ -22,7 +22,7 @@
 static struct config *parse_ok(const char *text)
 {
     struct config_report report = { 0 };
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     if (!cfg) {
         fail_msg("%s", report.errors[0]);
     }
@@ -38,7 +38,7 @@ static struct config *parse_ok(const char *text)
 static void expect_error(const char *text, const char *expected)
 {
     struct config_report report = { 0 };
-    assert_null(config_parse(text, strlen(text), "zoo.cfg", &report));
+    assert_null(config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report));
     assert_string_equal(report.errors[0], expected);
     config_report_fini(&report);
 }
@@ -46,7 +46,7 @@ static void expect_error(const char *text, const char *expected)
 static void expect_warning(const char *text, const char *expected)
 {
     struct config_report report = { 0 };
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     assert_non_null(cfg);
     assert_int_equal(report.warning_count, 1);
     assert_string_equal(report.warnings[0], expected);
@@ -59,7 +59,7 @@ static void test_session_timeout_in_ticks_or_seconds_gets_a_warning(void **state
     (void)state;
     struct config_report report = { 0 };
     static const char text[] = MINIMAL "minSessionTimeout=2\nmaxSessionTimeout=20\n";
-    config_free(config_parse(text, strlen(text), "zoo.cfg", &report));
+    config_free(config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report));
     assert_int_equal(report.error_count + report.warning_count, 0);
     assert_string_equal(report.timeout_warning,
                         "zoo.cfg:4: maxSessionTimeout=20 is in milliseconds, not in ticks or "
@@ -143,7 +143,7 @@ static void test_none_may_be_negative(void **state)
         MINIMAL "maxClientCnxns=-1\nmaxCnxns=-1\nautopurge.purgeInterval=-1\n"
                 "request_throttle_max_requests=-1\nthrottled_op_wait_time=-1\n"
                 "globalOutstandingLimit=0\nminSessionTimeout=0\n";
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     assert_non_null(cfg);
     assert_int_equal(cfg->client_cnxns_max, 0);
     assert_int_equal(cfg->cnxns_max, 0);
@@ -293,7 +293,7 @@ static void test_odd_flags_mean_what_apache_takes_them_for(void **state)
     static const char text[] = MINIMAL "forceSync=false\nleaderServes=off\nskipACL=YES\n"
                                        "digest.enabled=yes\nextendedTypesEnabled=TRUE\n";
     struct config_report report = { 0 };
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     assert_non_null(cfg);
     assert_true(cfg->force_sync);
     assert_true(cfg->leader_serves);
@@ -314,7 +314,7 @@ static void test_all_errors_are_told(void **state)
     (void)state;
     static const char text[] = "tickTime=x\nsslQuorum=maybe\n";
     struct config_report report = { 0 };
-    assert_null(config_parse(text, strlen(text), "zoo.cfg", &report));
+    assert_null(config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report));
     assert_int_equal(report.error_count, 3);
     assert_string_equal(report.errors[0], "zoo.cfg:1: tickTime=x: not a number");
     assert_string_equal(report.errors[1], "zoo.cfg:2: sslQuorum=maybe: must be true or false");
@@ -512,7 +512,7 @@ static void test_a_member_with_an_invisible_character(void **state)
     (void)state;
     static const char text[] = MINIMAL "server.1=a:1:2\xc2\xa0\n";
     struct config_report report = { 0 };
-    assert_null(config_parse(text, strlen(text), "zoo.cfg", &report));
+    assert_null(config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report));
     assert_int_equal(report.warning_count, 1);
     assert_string_equal(report.warnings[0],
                         "zoo.cfg:3: server.1: there is a no-break space (c2 a0) "

@@ -56,7 +56,7 @@ static struct config *parse(const char *servers)
     struct config_report report = { 0 };
     char *text =
         xasprintf("dataDir=%s\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n%s", dir, servers);
-    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", &report);
+    struct config *cfg = config_parse(text, strlen(text), "zoo.cfg", CONFIG_SCOPE_ALL, &report);
     assert_non_null(cfg);
     config_report_fini(&report);
     free(text);

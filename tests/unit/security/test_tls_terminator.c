@@ -23,6 +23,7 @@ struct fixture {
     struct certificates made;
     struct tls_options tls;
     struct tls_terminator *front;
+    struct sockaddr_in address; /* of the terminator */
     int taken[2]; /* a pipe with the descriptors that the owner was given */
 };
 
@@ -35,6 +36,20 @@ static void take(void *arg, int fd, const struct sockaddr_storage *client, const
     assert_int_equal(write(f->taken[1], &fd, sizeof(fd)), sizeof(fd));
 }
 
+/* Binds a socket to a free port. It does not listen, so the terminator can bind that port too. */
+static int reserve_port(struct sockaddr_in *address)
+{
+    const int on = 1;
+    socklen_t len = sizeof(*address);
+    *address =
+        (struct sockaddr_in){ .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)address, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)address, &len), 0);
+    return fd;
+}
+
 static int set_up(void **state)
 {
     struct fixture *f = xcalloc(1, sizeof(*f));
@@ -42,9 +57,11 @@ static int set_up(void **state)
     free(certificates_write(&f->made, "server", "IP:127.0.0.1", NULL));
     f->tls = certificates_options(&f->made, "server", TLS_CLIENT_AUTH_NONE);
     assert_int_equal(pipe2(f->taken, O_CLOEXEC), 0);
+    int reserved = reserve_port(&f->address);
     const struct tls_terminator_options options = {
         .name = "test",
         .host = "127.0.0.1",
+        .port = ntohs(f->address.sin_port),
         .mode = CHANNEL_EITHER,
         .tls = &f->tls,
         .connections_max = CONNECTIONS_MAX,
@@ -52,6 +69,7 @@ static int set_up(void **state)
         .arg = f,
     };
     assert_int_equal(tls_terminator_open(&options, &f->front), 0);
+    close(reserved);
     *state = f;
     return 0;
 }
@@ -70,13 +88,8 @@ static int tear_down(void **state)
 
 static int dial(const struct fixture *f)
 {
-    const struct sockaddr_in address = {
-        .sin_family = AF_INET,
-        .sin_port = htons((uint16_t)tls_terminator_port(f->front)),
-        .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
-    };
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&f->address, sizeof(f->address)), 0);
     return fd;
 }
 
