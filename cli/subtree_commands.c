@@ -264,9 +264,7 @@ static enum cli_status import(struct subtree *source, const char *path,
     if (status != CLI_OK) {
         fputs("zkcli: nothing was written\n", stderr);
     } else if ((status = import_apply(&plan, job, options->batch_max)) == CLI_OK) {
-        /* Print this notice only to a terminal, because cron and scripts treat any text on standard
-         * error as a failure. */
-        if (is_from_export && plan.created > 0 && !options->is_dry_run && isatty(STDERR_FILENO)) {
+        if (is_from_export && plan.created > 0 && !options->is_dry_run) {
             fputs("zkcli: created znodes restart at version 0; Kafka and Solr rely on versions\n",
                   stderr);
         }

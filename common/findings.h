@@ -13,7 +13,7 @@
  * The last line is the summary. It is the only line if there are no findings.
  *
  * An ordinary finding is always reported. A strict finding is a matter of policy, and counts only
- * with --strict, because scripts rely on the exit status of a run without that option.
+ * with --strict, because a sound set-up may have it on purpose.
  */
 #include <stdbool.h>
 #include <stddef.h>

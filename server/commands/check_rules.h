@@ -3,8 +3,8 @@
 #define SERVER_COMMANDS_CHECK_RULES_H
 
 /* Names the findings of `zkserver check`, and derives findings from the facts of check_facts.h. A
- * new finding is an ordinary finding only if the set-up cannot work, and otherwise a strict
- * finding. This module is pure (it does no I/O). */
+ * new finding is ordinary if the set-up cannot work, or can lose or expose data, and strict if it
+ * is a matter of policy. This module is pure (it does no I/O). */
 #include "common/findings.h"
 #include "server/commands/check_facts.h"
 

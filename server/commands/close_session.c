@@ -66,7 +66,7 @@ static bool close_session(const struct config *cfg, uint64_t id)
     int fd = control_socket_send(cfg->data_dir, text);
     if (fd < 0) {
         fprintf(stderr, "cannot connect to the control socket in %s: %s\n", cfg->data_dir,
-                fd == -ENOENT   ? "no server runs there, or it is Apache's or an older release"
+                fd == -ENOENT   ? "no server runs there, or it has no such socket, like Apache's"
                 : fd == -EACCES ? "permission denied; run this as the server's user or as root"
                                 : strerror(-fd));
         return false;

@@ -14,8 +14,8 @@
  *      close-session ID    ok closed
  *
  * The reply to `snapshot` means that snapshot.ZXID is durable, and that a complete backup also
- * needs the log up to END. All numbers are hexadecimal. Apache's server and older releases of
- * zkserver do not have the socket.
+ * needs the log up to END. All numbers are hexadecimal. Apache's server does not have the socket,
+ * and zkserver runs without it if it cannot create it.
  *
  * This module provides the socket's address and the client side. The server side is in
  * server/runtime/admin/control_port.c.

@@ -82,7 +82,7 @@ static char *await_snapshot(pid_t pid, const char *dir, int64_t zxid)
     return path;
 }
 
-/* For a release without the control socket. */
+/* For a server that could not create its control socket, or whose socket was deleted. */
 static char *save_by_signal(const struct config *cfg, pid_t pid, const char *dir)
 {
     struct probe_target target;

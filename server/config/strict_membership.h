@@ -5,7 +5,7 @@
 /*
  * Saves the zoo.cfg setting strictMembership as the file dataDir/strictMembership, so that the
  * setting still applies after zoo.cfg has been overwritten. The file is stored next to myid, where
- * `zkserver initialize` and `zkserver restore` do not remove it and other releases ignore it.
+ * `zkserver initialize` and `zkserver restore` do not remove it.
  * config/membership.h enforces the setting.
  */
 #include <stdbool.h>

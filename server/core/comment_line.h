@@ -4,9 +4,9 @@
 
 /*
  * Prints and parses the lines of numbers that zkserver appends to the text of a configuration, such
- * as "\n#lineage=1,2,aa,2". Apache's servers and earlier releases of zkserver skip such a line as a
- * comment. A line starts with a key, which ends with the version of the line's format and a comma.
- * The numbers that follow are hexadecimal and not negative. The module does no I/O.
+ * as "\n#lineage=1,2,aa,2". Apache's servers skip such a line as a comment. A line starts with a
+ * key, which ends with the version of the line's format and a comma. The numbers that follow are
+ * hexadecimal and not negative. The module does no I/O.
  */
 #include "common/buf.h"
 #include "common/proto/wire.h"

@@ -12,8 +12,8 @@
  * holds only the id, such as "1766322000123". The file dataDir/version-2/expectedLog holds the id
  * and the last log directory, such as "1766322000123 /txns/version-2".
  *
- * Directories that Apache's server or an older zkserver has written do not have an id yet. They get
- * one when zkserver first starts on them.
+ * A directory may hold data and no id, for example if Apache's server has written it. It gets one
+ * when zkserver starts on it.
  */
 #include "server/store/fsops.h"
 #include "server/store/version_dir.h"

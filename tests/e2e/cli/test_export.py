@@ -11,6 +11,7 @@ OK, FAILED, MISUSED, NO_SERVER = 0, 1, 2, 3
 OPEN = ["world:anyone:cdrwa"]
 BOB = make_digest_acl("bob", "secret", all=True)
 NOTHING = "zkcli: nothing was written\n"
+NEW_VERSIONS = "zkcli: created znodes restart at version 0; Kafka and Solr rely on versions\n"
 
 
 def mode(bits):
@@ -59,7 +60,7 @@ def test_a_subtree_survives_export_and_import(zkcli, zk, server):
     )
     assert zkcli("export", "/app") == (OK, expected, "zkcli: left out 1 ephemeral znode\n")
     summary = "4 created, 0 updated, 0 deleted\n"
-    assert zkcli("import", "/new", stdin=expected) == (OK, summary, "")
+    assert zkcli("import", "/new", stdin=expected) == (OK, summary, NEW_VERSIONS)
     assert zkcli("export", "/new") == (OK, expected, "")
     assert zkcli("export", "/", hosts=f"{server.hosts}/new") == (OK, expected, "")
     assert zk.exists("/new").czxid == zk.exists("/new/q").pzxid, "one multi"
@@ -204,11 +205,11 @@ def test_parents_that_forbid_children(zkcli, zk, tap):
     assert zkcli("get", "/private", as_bob=True)[0] == FAILED and zk.exists("/private/a")
 
 
-def test_import_warns_of_new_versions_only_at_a_terminal(bench, zk, server):
+def test_import_warns_of_new_versions(bench, zk, server):
     bench.path("export").write_text(export_of(record("/")))
     command = f"{ZKCLI} -server {server.hosts} import /new < {bench.path('export')}"
     for has_warning in True, False:  # the second run creates nothing
-        assert ("restart at version 0" in bench.run(["script", "-qec", command, "/dev/null"]).stdout) == has_warning
+        assert ("restart at version 0" in bench.run(command, shell=True).stderr) == has_warning
     assert zk.exists("/new")
 
 
@@ -225,7 +226,7 @@ def test_a_large_import_is_resumed_and_export_is_pipelined(zkcli, zk, tap):
     status, _, err = zkcli("import", "-nocounters", "/app", stdin=start, hosts=tap.hosts)
     assert status == NO_SERVER and "run the command again" in err
     summary = f"{len(records) - 4} created, 0 updated, 0 deleted\n"
-    assert zkcli("import", "/app", stdin=text) == (OK, summary, "")
+    assert zkcli("import", "/app", stdin=text) == (OK, summary, NEW_VERSIONS)
     assert zkcli("diff", "-file", "-", "/app", stdin=text) == (OK, "", "")
     tap.round_trips, tap.delay = 0, 0.02
     assert zkcli("export", "/app", hosts=tap.hosts) == (OK, text, "")

@@ -66,7 +66,7 @@ def test_a_server_without_the_socket_is_asked_at_its_client_port(new_server):
     assert "Mode: standalone" in tool(server, "status").stdout
     assert "/paid" in dump(server, snapshot(server))
     run = tool(server, "close-session", hex(conn.session.session))
-    assert run.returncode == 1 and "older release" in run.stderr
+    assert run.returncode == 1 and "no such socket" in run.stderr
 
 
 def test_the_socket_refuses_other_users_and_bad_requests(new_server, bench):
