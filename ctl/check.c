@@ -79,7 +79,8 @@ static void query_daemon(void *item)
         at = parent;
     }
     free(at);
-    q->err = err;
+    /* A missing fact would read as 0, and so hide a login that travels in clear text. */
+    q->err = !err && !audit_has_fact(q->facts, "login") ? -ENODATA : err;
 }
 
 static const char *describe_failed_query(int err)
@@ -89,6 +90,8 @@ static const char *describe_failed_query(int err)
         return "only root and the user who mounted it may check it";
     case -EINVAL:
         return "only a part of the mount is visible here; check it where its root is visible";
+    case -ENODATA:
+        return "the daemon does not report what the checks need; upgrade it";
     case -ETIMEDOUT:
         return "the mount has not answered within --timeout";
     default:
@@ -159,7 +162,7 @@ static int audit_strictly(const struct ctl_options *o, struct audit_input in, st
 static int audit_mount(const struct ctl_options *o, const struct daemon_query *q,
                        struct findings *f)
 {
-    const char *facts = q->err == -ENODATA ? "" : q->facts;
+    const char *facts = q->facts;
     struct server_survey survey = { 0 };
     bool shares_network = shares_namespace(facts, "net");
     /* A silent second address of a healthy server must not hold up a monitoring probe. */
@@ -167,7 +170,7 @@ static int audit_mount(const struct ctl_options *o, const struct daemon_query *q
     int64_t compare_ms =
         o->strict ? o->timeout_ms : signals_earlier(o->timeout_ms, PLAIN_COMPARE_MS);
     int err = shares_network ? check_servers_survey(facts, o->timeout_ms, compare_ms, &survey) : 0;
-    const struct audit_input in = { .facts = q->err == -ENODATA ? NULL : facts,
+    const struct audit_input in = { .facts = facts,
                                     .version = ZKFS_VERSION,
                                     .is_read_only = q->is_read_only,
                                     .shares_network = shares_network,
@@ -197,7 +200,7 @@ static int examine(const struct ctl_options *o, const char *path, struct finding
     q->err = -ETIMEDOUT;
     int err = timed_calls_run(q, 1, sizeof(*q), query_daemon, o->timeout_ms);
     if (!err) {
-        err = q->err == 0 || q->err == -ENODATA ? audit_mount(o, q, f) : q->err;
+        err = q->err ? q->err : audit_mount(o, q, f);
     }
     free(q);
     return err;

@@ -48,7 +48,7 @@ struct finding {
     char reason[128];
     char session[32];
     char server[128];
-    char version[64]; /* the daemon's release; empty for 0.6.0 and earlier */
+    char version[64]; /* the daemon's release */
     char cache[16];
     char cache_age_s[24];
     char lock_dir[PATH_MAX];
@@ -103,8 +103,7 @@ static long long find_metric(const char *stats, const char *name)
     return value;
 }
 
-/* Copies metrics from .zk/stats into `f`. A daemon of an earlier release lacks some of the metrics,
- * and their fields become -1. */
+/* Copies metrics from .zk/stats into `f`. The field of a missing metric becomes -1. */
 static void copy_metrics(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;

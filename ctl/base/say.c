@@ -77,8 +77,6 @@ const char *say_reason(int err)
         return "not on a zkfs mount";
     case ENOPKG:
         return "the mount has no control directory; with control_name=, set ZKFS_CONTROL_NAME";
-    case EPROTONOSUPPORT:
-        return "the mount's daemon is too old to confirm locks";
     case ETOOMANYREFS:
         return "inotify is at its limit; raise fs.inotify.max_user_instances or max_user_watches";
     case EHOSTDOWN:
@@ -116,8 +114,6 @@ const char *say_reason(int err)
         return "the mount does not store modes; --mode needs a mount with -o posix";
     case CTL_ECHANGING:
         return "the directory changes faster than it can be read as one version";
-    case CTL_ENOUPDATE:
-        return "the mount's daemon is too old to publish a directory; upgrade it to 0.6.0 or later";
     case CTL_ECONFINED:
         return "something is mounted below the directory or its parent, or the mount's daemon "
                "cannot see this process in /proc; the daemon's log says which";

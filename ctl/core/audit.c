@@ -405,12 +405,15 @@ static void check_request_timeout(const struct audit_input *in, struct findings 
     }
 }
 
-static void add_old_daemon(const struct audit_input *in, struct findings *f, const char *version)
+static void check_release(const struct audit_input *in, struct findings *f, const char *version)
 {
-    findings_add(f, AUDIT_OLD_DAEMON,
-                 "let a new daemon take over, with systemctl reload for a zkfs@ service, and "
-                 "otherwise with the mount option takeover",
-                 "the daemon is of release %s, but zkfsctl is of release %s", version, in->version);
+    if (strverscmp(version, in->version) < 0) {
+        findings_add(f, AUDIT_OLD_DAEMON,
+                     "let a new daemon take over, with systemctl reload for a zkfs@ service, and "
+                     "otherwise with the mount option takeover",
+                     "the daemon is of release %s, but zkfsctl is of release %s", version,
+                     in->version);
+    }
 }
 
 static void describe_scope(const struct audit_input *in, struct findings *f, const char *version)
@@ -427,26 +430,9 @@ static void describe_scope(const struct audit_input *in, struct findings *f, con
     free(rest);
 }
 
-/* Reports a daemon that is too old to have user.zk.check, and lists the checks that need it. */
-static void skip_all(const struct audit_input *in, struct findings *f)
-{
-    add_old_daemon(in, f, "0.6.0 or earlier");
-    for (unsigned check = 0; check < AUDIT_CHECK_COUNT; check++) {
-        if (check == AUDIT_SEPARATE_SERVERS || check >= AUDIT_FIRST_STRICT) {
-            findings_skip_strict(f, check, AUDIT_TOO_OLD);
-        } else if (check != AUDIT_REQUEST_TIMEOUT && check != AUDIT_OLD_DAEMON) {
-            findings_skip(f, check, AUDIT_TOO_OLD);
-        }
-    }
-}
-
 void audit_run(const struct audit_input *in, struct findings *f)
 {
     check_request_timeout(in, f);
-    if (!in->facts) {
-        skip_all(in, f);
-        return;
-    }
     check_open_acl(in, f);
     check_ignored_modes(in, f);
     check_posix_on_apache(in, f);
@@ -459,9 +445,7 @@ void audit_run(const struct audit_input *in, struct findings *f)
     check_disk_cache(in, f);
     audit_run_strict(in, f);
     char *version = audit_fact(in->facts, "version");
-    if (strverscmp(version, in->version) < 0) {
-        add_old_daemon(in, f, version);
-    }
+    check_release(in, f, version);
     describe_scope(in, f, version);
     free(version);
 }

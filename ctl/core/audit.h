@@ -71,7 +71,7 @@ struct audit_file {
 };
 
 struct audit_input {
-    const char *facts;   /* the text of user.zk.check, or NULL if the daemon lacks the attribute */
+    const char *facts;   /* the text of user.zk.check */
     const char *version; /* zkfsctl's own release */
     bool is_read_only;   /* the mount point has the kernel's read-only flag */
     /* False if the daemon is in another network namespace, and the servers were not contacted. */

@@ -8,7 +8,6 @@
 /* Reasons why a check cannot be run. The summary groups the checks that have the same reason. */
 #define AUDIT_NO_SAMPLE     "the mount could not read from a server"
 #define AUDIT_OTHER_NETWORK "the daemon is in another network namespace"
-#define AUDIT_TOO_OLD       "the daemon is too old"
 
 bool audit_is_set(const struct audit_input *in, const char *key);
 bool audit_is_writable(const struct audit_input *in);
@@ -21,7 +20,7 @@ char *audit_describe_others(uint64_t count);
  * says why a server might still be Apache's, or is NULL if none can be. The caller frees *doubt. */
 const char *audit_find_apache(const struct audit_input *in, char **doubt);
 
-/* Runs the checks whose findings count only with --strict. The daemon must have reported facts. */
+/* Runs the checks whose findings count only with --strict. */
 void audit_run_strict(const struct audit_input *in, struct findings *f);
 
 #endif

@@ -13,13 +13,6 @@
 
 enum { DAY_S = 24 * 3600, CERTIFICATE_DAYS_MIN = 30 };
 
-/* Returns true if the daemon reports the facts that only the strict checks need. A daemon of
- * release 0.7.0 does not. */
-static bool has_strict_facts(const struct audit_input *in)
-{
-    return audit_has_fact(in->facts, "login");
-}
-
 /* ---- access to the tree ---------------------------------------------------------------------- */
 
 static void check_local_users(const struct audit_input *in, struct findings *f)
@@ -111,9 +104,7 @@ static void check_root(const struct audit_input *in, struct findings *f)
     if (open[0]) {
         add_open_root(in, f, open);
     }
-    if (!has_strict_facts(in)) {
-        findings_skip_strict(f, AUDIT_OPEN_ROOT, AUDIT_TOO_OLD);
-    } else if (unread[0]) {
+    if (unread[0]) {
         findings_skip_strict(f, AUDIT_OPEN_ROOT, "the mount cannot read the ACL of %s", unread);
     } else if (!open[0] && !audit_is_set(in, "sample_done")) {
         findings_skip_strict(f, AUDIT_OPEN_ROOT, AUDIT_NO_SAMPLE);
@@ -167,8 +158,6 @@ static void check_sample(const struct audit_input *in, struct findings *f)
                             audit_shown_path(path), others);
         free(others);
         free(path);
-    } else if (!has_strict_facts(in) && audit_is_set(in, "skipped")) {
-        findings_skip_strict(f, AUDIT_EMPTY_SAMPLE, AUDIT_TOO_OLD);
     }
 }
 
@@ -201,16 +190,12 @@ static void check_login(const struct audit_input *in, struct findings *f)
     }
     if (!in->shares_network) {
         findings_skip_strict(f, AUDIT_CLEARTEXT_LOGIN, AUDIT_OTHER_NETWORK);
-    } else if (!in->remote_host && !in->unlocated_host) {
-        return;
-    } else if (!has_strict_facts(in)) {
-        findings_skip_strict(f, AUDIT_CLEARTEXT_LOGIN, AUDIT_TOO_OLD);
     } else if (in->remote_host) {
         findings_add_strict(f, AUDIT_CLEARTEXT_LOGIN,
                             "give the servers a secureClientPort, list those ports, and add tls "
                             "and tls_ca= to the mount's options",
                             "the mount's login and data travel to %s without TLS", in->remote_host);
-    } else {
+    } else if (in->unlocated_host) {
         findings_skip_strict(f, AUDIT_CLEARTEXT_LOGIN, "the address of %s is unknown",
                              in->unlocated_host);
     }
@@ -221,9 +206,7 @@ static void check_certificate(const struct audit_input *in, struct findings *f)
     static const char remedy[] = "renew the certificate in tls_cert= with the same subject, and "
                                  "let a new daemon take over";
     int64_t expiry_s = (int64_t)audit_number(in->facts, "certificate_expiry");
-    if (!has_strict_facts(in) && audit_is_set(in, "tls")) {
-        findings_skip_strict(f, AUDIT_EXPIRING_CERTIFICATE, AUDIT_TOO_OLD);
-    } else if (!audit_has_fact(in->facts, "certificate_expiry")) {
+    if (!audit_has_fact(in->facts, "certificate_expiry")) {
         return;
     } else if (expiry_s <= 0) {
         findings_skip_strict(f, AUDIT_EXPIRING_CERTIFICATE, "the daemon has not read it yet");
@@ -270,15 +253,14 @@ static void check_file(const struct audit_file *file, struct findings *f)
 
 static void check_files(const struct audit_input *in, struct findings *f)
 {
-    if (has_strict_facts(in) && in->shares_resolver) {
+    if (in->shares_resolver) {
         for (size_t i = 0; i < in->file_count; i++) {
             check_file(&in->files[i], f);
         }
         return;
     }
-    const char *reason =
-        has_strict_facts(in) ? "the daemon is in another mount namespace" : AUDIT_TOO_OLD;
-    if (!has_strict_facts(in) || audit_has_fact(in->facts, "secret")) {
+    const char *reason = "the daemon is in another mount namespace";
+    if (audit_has_fact(in->facts, "secret")) {
         findings_skip_strict(f, AUDIT_READABLE_SECRET, "%s", reason);
     }
     if (audit_has_fact(in->facts, "cache_max")) {
@@ -289,8 +271,8 @@ static void check_files(const struct audit_input *in, struct findings *f)
 
 bool audit_may_send_cleartext_login(const char *facts)
 {
-    bool may_have_login = !audit_has_fact(facts, "login") || audit_number(facts, "login") != 0;
-    return may_have_login && !audit_number(facts, "tls") && !audit_number(facts, "embedded");
+    return audit_number(facts, "login") && !audit_number(facts, "tls") &&
+           !audit_number(facts, "embedded");
 }
 
 void audit_run_strict(const struct audit_input *in, struct findings *f)

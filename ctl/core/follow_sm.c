@@ -17,8 +17,7 @@ enum turn_change {
      * fails, and must then be overwritten. */
     TURN_OPEN,
     TURN_OUTCOME, /* sets the status to the outcome of the install */
-    /* Changes "failed" to "refused", which does not block the version for followers of any
-     * release. */
+    /* Changes "failed" to "refused", which does not block the version for other followers. */
     TURN_NO_HOLD,
     TURN_CLOSE,
 };

@@ -123,12 +123,6 @@ void file_warnings_print(const struct place *file, struct warnings *w)
     warn_of_acl(file, w);
 }
 
-static bool has_private_mode(const struct ctl_options *o)
-{
-    struct protection source;
-    return o->access.mode < 0 && read_source(o, &source) && !(source.mode & S_IROTH);
-}
-
 void file_warnings_preview(const struct place *file, struct warnings *w,
                            const struct protection *before)
 {
@@ -143,11 +137,7 @@ void file_warnings_preview(const struct place *file, struct warnings *w,
         protection_narrow_readers(&f.above, &shown);
         warn_of_mode(w, shown.mode, f.above);
     }
-    if (w->use != WARNINGS_REFUSAL) {
-        return;
+    if (w->use == WARNINGS_REFUSAL) {
+        refuse_public_acl(file, w, before);
     }
-    if (has_private_mode(w->o) && forecast_read_modes(file->existing) == MOUNT_MODES_UNKNOWN) {
-        warnings_say_modes_unknown(w);
-    }
-    refuse_public_acl(file, w, before);
 }

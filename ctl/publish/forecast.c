@@ -15,15 +15,6 @@
 #include "ctl/core/dir_update.h"
 #include "ctl/publish/file_access.h"
 
-enum mount_modes forecast_read_modes(const char *path)
-{
-    int64_t stores_modes = 0;
-    if (files_read_number(path, "storesModes", &stores_modes) != 0) {
-        return MOUNT_MODES_UNKNOWN;
-    }
-    return stores_modes ? MOUNT_MODES_STORED : MOUNT_MODES_IGNORED;
-}
-
 /* Returns the mount point of the mount that holds place->path. The caller frees the result. */
 static char *find_mount_point(const struct place *place)
 {
@@ -73,7 +64,7 @@ int forecast_init(struct forecast *f, const struct place *place)
     }
     char *parent = files_parent(place->path);
     bool exists = strcmp(place->existing, place->path) == 0;
-    *f = (struct forecast){ .modes = forecast_read_modes(place->existing),
+    *f = (struct forecast){ .stores_modes = place->stores_modes,
                             .above = file_access_find_readers(exists ? parent : place->existing,
                                                               place->device),
                             .parent = { .mode = st.st_mode, .group = st.st_gid } };
@@ -93,7 +84,7 @@ void forecast_new_entry(const struct forecast *f, const struct protection *paren
 {
     bool is_directory = S_ISDIR(wanted->mode);
     bool inherits = parent->mode & S_ISGID;
-    if (f->modes == MOUNT_MODES_IGNORED) {
+    if (!f->stores_modes) {
         /* Without -o posix, all entries show the same permissions, but no file is executable. */
         wanted->mode = (wanted->mode & S_IFMT) | (f->parent.mode & (is_directory ? 0777 : 0666));
         wanted->group = f->parent.group;

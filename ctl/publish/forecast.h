@@ -7,20 +7,12 @@
 #include "ctl/core/protection.h"
 #include "ctl/publish/place.h"
 
-enum mount_modes {
-    MOUNT_MODES_UNKNOWN, /* the daemon is of release 0.6.0 or earlier */
-    MOUNT_MODES_STORED,
-    MOUNT_MODES_IGNORED,
-};
-
 struct forecast {
-    enum mount_modes modes;
+    bool stores_modes;
     struct readers above;     /* the users who can reach the published path */
     struct protection parent; /* the mode and group of the published path's parent directory */
 };
 
-/* Finds out whether the mount of this existing path has -o posix. */
-enum mount_modes forecast_read_modes(const char *path);
 /* Returns true if the mount's acl= is known to keep some clients from reading a new file. The query
  * can cost a thousand requests, and only root and the user who has mounted the tree may make it. */
 bool forecast_has_private_acl(const struct place *place);

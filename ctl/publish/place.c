@@ -35,7 +35,7 @@ static int sync_existing(const char *path)
         err = getxattr(path, "user.zk.sync", NULL, 0) < 0 ? -errno : 0;
     }
     if (err == -ENODATA || err == -EOPNOTSUPP) {
-        return files_check_mount(path); /* a mount of zkfs 0.2.0 lacks this attribute */
+        return files_check_mount(path); /* other file systems lack the attribute */
     }
     return files_name_outage(path, err);
 }
@@ -99,6 +99,12 @@ static int resolve(struct place *p, const char *existing, const char *missing)
     if (znode[0] != '/') {
         return -EMEDIUMTYPE;
     }
+    int64_t stores_modes = 0;
+    int err = files_read_number(p->existing, "storesModes", &stores_modes);
+    if (err) {
+        return err;
+    }
+    p->stores_modes = stores_modes != 0;
     p->device = st.st_dev;
     p->path = join_names(p->existing, missing);
     /* The option dir_data= shows a directory's data as a file. While that file is missing, it looks

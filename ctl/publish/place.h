@@ -13,6 +13,7 @@ struct place {
     char *existing; /* the path itself if it existed, or else its nearest existing ancestor */
     char *znode;    /* the path in ZooKeeper, which a bind mount does not change */
     dev_t device;
+    bool stores_modes; /* the mount has -o posix */
 };
 
 /* Syncs the mount that contains this absolute path, so that it shows every change that the ensemble

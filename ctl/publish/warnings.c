@@ -28,9 +28,3 @@ void warnings_check_kept_mode(struct warnings *w, const char *path, mode_t mode)
                      path, (unsigned)mode);
     }
 }
-
-void warnings_say_modes_unknown(struct warnings *w)
-{
-    warnings_say(w, "the preview cannot tell whether this mount stores modes, so it may miss an "
-                    "exposed file; that needs a daemon of release 0.7.0 or later");
-}

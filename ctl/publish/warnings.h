@@ -27,7 +27,5 @@ void warnings_say(struct warnings *w, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Warns if an existing file keeps a mode that admits more readers than --mode would. */
 void warnings_check_kept_mode(struct warnings *w, const char *path, mode_t mode);
-/* Reports that the mount's daemon cannot tell whether a private file would stay private. */
-void warnings_say_modes_unknown(struct warnings *w);
 
 #endif

@@ -76,22 +76,14 @@ def test_check_dir_replaces_its_own_leftover_but_no_other_file(bench, ctl, mount
     assert ctl.run(*words[:-2], etc, "--check", "true").returncode == 2
 
 
-@pytest.mark.parametrize("is_directory", [False, True])
-def test_install_that_0_2_0_left_unverified_is_rolled_back(ctl, mount, etc, is_directory):
-    suffix = "/f" if is_directory else ""
-    for name, text in (("b", "harm"), ("a", "good")):
-        copy = etc / f".zkfsctl-{name}.legacy{suffix}"
-        copy.parent.mkdir(exist_ok=True)
-        copy.write_text(text)
-        place = etc / (".zkfsctl-old.legacy" if text == "good" else "legacy")
-        place.symlink_to(copy.parent.name) if is_directory else copy.rename(place)
-    for role in ("unverified", "new"):
-        (etc / f".zkfsctl-{role}.legacy").touch()
-    reload = f'cat "$ZKFS_FILE{suffix}" >>reloads'
-    done = ctl.run("follow", mount / "missing", "--to", etc / "legacy", "--once", "--", "sh", "-c", reload)
-    assert done.returncode == 69 and "was interrupted; the previous file is restored and reloaded" in done.stderr
-    assert ctl.lines("reloads") == ["good"]
-    assert sorted(os.listdir(etc)) == [".zkfsctl-a.legacy"] * is_directory + ["legacy"]
+def test_candidate_of_an_interrupted_check_is_removed(ctl, mount, etc):
+    mount.write("conf", b"one")
+    words = ["follow", mount / "conf", "--to", etc / "a", "--once"]
+    assert ctl.run(*words).returncode == 0
+    mount.write("conf", b"two")
+    assert ctl.run(*words, "--check", "kill -9 $PPID").returncode == -signal.SIGKILL
+    assert ".zkfsctl-new.a" in os.listdir(etc)
+    assert ctl.run(*words).returncode == 0 and os.listdir(etc) == ["a"]
 
 
 def test_directory_has_one_copy_in_sight_also_after_a_crash(ctl, mount, etc):

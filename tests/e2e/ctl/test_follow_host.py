@@ -62,7 +62,7 @@ def test_such_a_service_on_a_volume_can_load_a_first_file_and_a_restored_one(ben
     assert done.stdout.split() == ["0", "1", "0", "reloaded", "f"] and "restored and reloaded" in done.stderr
 
 
-def test_install_that_0_3_0_left_unverified_is_rolled_back(ctl, mount, near_state_dir):
+def test_unverified_install_beside_the_file_is_rolled_back(ctl, mount, near_state_dir):
     work = near_state_dir / ".zkfsctl-work.f~"
     work.mkdir()
     for path, text in (work / "old", "good"), (work / "unverified", ""), (near_state_dir / "f", "harm"):

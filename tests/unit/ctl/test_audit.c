@@ -26,7 +26,7 @@ static const struct audit_input nearby = { .version = "0.7.0",
 static void expect_with(struct audit_input in, const char *facts, size_t count, const char *text)
 {
     const struct findings_checks checks = { audit_names, AUDIT_CHECK_COUNT, 0 };
-    char *all = facts ? xasprintf("%s\n%s", facts, safe) : NULL;
+    char *all = xasprintf("%s\n%s", facts, safe);
     struct findings f;
     struct buf out = BUF_EMPTY;
     in.facts = all;
@@ -79,8 +79,6 @@ static void test_release(void **state)
     expect("version 0.6.0+20270102.gabc", "old-daemon");
     expect_with(nearby, "version 0.10.0", 0, "zkfs 0.10.0");
     expect_with(nearby, "version 0.7.0+20270102.gabc", 0, "no findings");
-    expect_with(nearby, NULL, 1, "old-daemon: the daemon is of release 0.6.0 or earlier");
-    expect_with(nearby, NULL, 1, "not checked: open-acl and ignored-modes and");
 }
 
 static void test_one_server(void **state)
@@ -204,13 +202,6 @@ static void test_strict_checks_that_cannot_be_run(void **state)
 {
     (void)state;
     struct audit_input in = strictly();
-    in.remote_host = "zk1";
-    expect_with(in, "cache_max 9\nskipped 1", 0,
-                "not checked: readable-secret and readable-data and open-root and cleartext-login "
-                "and temporary-directory and empty-sample (the daemon is too old)");
-    expect_with(in, "tls 1", 0, "expiring-certificate (the daemon is too old)");
-    expect_with(in, NULL, 1, "and empty-sample (the daemon is too old)");
-    expect_with(nearby, NULL, 1, "and disk-cache (the daemon is too old)");
     expect_with(in, "login 0\nunread_root /", 0, "open-root (the mount cannot read the ACL of /)");
     in.shares_resolver = false;
     expect_with(in, "login 0\nsecret jaas=/j", 0, "readable-secret (the daemon is in another");

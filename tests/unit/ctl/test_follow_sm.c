@@ -51,7 +51,6 @@ struct host {
     struct disk disk;
     struct report listed; /* REPORT_NONE: not listed */
     bool is_alive, is_sick, is_cut_off;
-    bool is_old;       /* like a follower of 0.2.0, it ends no hold */
     bool is_reloading; /* between the install and the verification */
     bool is_woken, watches_turns, watches_disk;
     int shown, read; /* the change that its mount shows, and the one that it has read; -1: none */
@@ -294,14 +293,14 @@ static enum follow_event survey(const struct host *h)
             listed[count++] = world.hosts[i].listed;
         }
     }
-    bool runs = !h->is_old && report_runs_on_all_others(listed, count, &h->sm.report);
+    bool runs = report_runs_on_all_others(listed, count, &h->sm.report);
     return runs ? FOLLOW_ON_OK : FOLLOW_ON_NONE;
 }
 
 static enum follow_event find_outdated(struct host *h)
 {
     release_turn(h);
-    for (int i = 0; i < world.parallel && !h->is_old; i++) {
+    for (int i = 0; i < world.parallel; i++) {
         if (report_is_outdated(&world.turns[i].report, h->sm.report.version)) {
             return lock_turn(h, i) ? FOLLOW_ON_OK : BLOCKED;
         }
@@ -407,7 +406,6 @@ static void start(struct host *h, bool is_new)
     char name[16];
     snprintf(name, sizeof(name), "h%d", index_of(h));
     *h = (struct host){ .disk = is_new ? (struct disk){ 0 } : h->disk,
-                        .is_old = h->is_old,
                         .is_alive = true,
                         .shown = world.last,
                         .read = -1 };
@@ -515,7 +513,6 @@ static void begin(uint64_t seed)
         world.turns[i].holder = -1;
     }
     for (int i = 0; i < HOSTS; i++) {
-        world.hosts[i].is_old = seed % 4 == 0 && below(2);
         start(&world.hosts[i], true);
     }
 }
