@@ -45,7 +45,7 @@ def test_other_files_are_refused_with_advice(ctl, new_mount, zk):
 
 
 def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
-    """With -o posix, a chmod creates and deletes a child. An import keeps the count of those children, but not of ACL changes."""
+    """With -o posix, a chmod creates and deletes a child."""
     make_idle_parent(zk, "/described", b"the shop's instances")
     make_idle_parent(zk, "/protected", b"{}")
     zk.set_acls("/protected", zk.get_acls("/protected")[0])
@@ -67,8 +67,7 @@ def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
     mount = new_mount("later", options=["posix"])
     assert [os.getxattr(mount / name, "user.zk.hasMode") for name in ("conf", "described")] == [b"1", b"0"]
     assert "user.zk.hasMode" not in os.listxattr(mount / "conf")
-    expected = {"conf": 69, "job.lock": 69, "imported": 69, "script": 69}
-    expected |= {"described": 0, "protected": 0, "owned": 0, "chowned": 0, "made": 0}
+    expected = dict.fromkeys(["conf", "job.lock", "imported", "script", "owned", "chowned", "made"], 69) | {"described": 0, "protected": 0}
     assert {name: ctl.run("enqueue", mount / name, stdin="x").returncode for name in expected} == expected
 
 
