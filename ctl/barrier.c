@@ -24,6 +24,7 @@
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/monitor.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
 #include "ctl/base/watchdog.h"
@@ -86,9 +87,9 @@ static int take_census(const struct barrier *b, struct census *c)
         int64_t owner = 0;
         int64_t arrival = 0;
         char *path = xasprintf("%s/%s", b->o->path, e->d_name);
-        err = e->d_name[0] == '.' ? 0 : files_read_number(path, "ephemeralOwner", &owner);
+        err = e->d_name[0] == '.' ? 0 : mount_read_number(path, "ephemeralOwner", &owner);
         if (!err && owner != 0) {
-            err = files_read_number(path, "czxid", &arrival);
+            err = mount_read_number(path, "czxid", &arrival);
         }
         if (!err && owner != 0) {
             c->waiting += arrival > c->admitted;
@@ -117,7 +118,7 @@ static int take_census(const struct barrier *b, struct census *c)
 static int update_ready(const struct barrier *b, struct census *c)
 {
     int64_t limit_ms = signals_later(b->deadline_ms, signals_after(CTL_ANSWER_MS));
-    int lock = files_open_control(b->o->path, NULL, "lock", O_RDONLY);
+    int lock = mount_open_control(b->o->path, NULL, "lock", O_RDONLY);
     int err = lock < 0 ? lock : signals_flock(lock, LOCK_EX, limit_ms);
     if (!err) {
         err = take_census(b, c);
@@ -141,22 +142,22 @@ static int update_ready(const struct barrier *b, struct census *c)
  * process would then be one round behind the others. */
 static int arrive(struct barrier *b)
 {
-    if (files_holds_znode(b->member, b->o->path)) {
+    if (mount_holds_znode(b->member, b->o->path)) {
         return 0;
     }
     if (b->member >= 0) {
-        int err = files_reach_server(b->o->path);
-        return err || files_holds_znode(b->member, b->o->path) ? err : -ECANCELED;
+        int err = mount_reach_server(b->o->path);
+        return err || mount_holds_znode(b->member, b->o->path) ? err : -ECANCELED;
     }
     /* Test the server with a read first. If the server does not reply, a read can be interrupted,
      * but a create that has been sent cannot. */
-    int err = b->deadline_ms == CTL_NEVER ? 0 : files_ask_server(b->o->path);
+    int err = b->deadline_ms == CTL_NEVER ? 0 : mount_ask_server(b->o->path);
     if (err) {
         return err;
     }
     char *path = xasprintf("%s/%s", b->o->path, b->name);
-    b->member = files_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
-    err = b->member < 0 ? b->member : files_read_number(path, "czxid", &b->arrival);
+    b->member = mount_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
+    err = b->member < 0 ? b->member : mount_read_number(path, "czxid", &b->arrival);
     if (b->member >= 0 && (err == -ENOENT || err == -ESTALE)) {
         err = -ECANCELED;
     }
@@ -194,7 +195,7 @@ static int step_enter(struct barrier *b)
 /* Checks that this process's member file still exists, which needs a round trip to a server. */
 static int step_confirm(struct barrier *b)
 {
-    int err = files_reach_server(b->o->path);
+    int err = mount_reach_server(b->o->path);
     if (!err) {
         err = arrive(b);
     }
@@ -211,7 +212,7 @@ static int step_leave(struct barrier *b)
     if (err || c.of_round > 0) {
         return err;
     }
-    err = c.admitted != 0 && c.inside == 0 ? update_ready(b, &c) : files_reach_server(b->o->path);
+    err = c.admitted != 0 && c.inside == 0 ? update_ready(b, &c) : mount_reach_server(b->o->path);
     return err && err != -ENOENT ? err : 1;
 }
 
@@ -221,7 +222,7 @@ static int give_up(const struct barrier *b, int err)
 {
     if (err == -EINTR) {
         say_cannot("wait at", b->o->path, -ETIMEDOUT);
-    } else if (!err && files_check_session(b->o->path) != 0) {
+    } else if (!err && mount_check_session(b->o->path) != 0) {
         say_cannot("wait at", b->o->path, -EHOSTDOWN);
     }
     say("timed out at %s", b->o->path);
@@ -238,7 +239,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t
     while (!signals_stop()) {
         char real[PATH_MAX];
         monitor_begin(&b->monitor);
-        int result = b->round ? files_check_mount(b->o->path) : files_make_directory(b->o->path);
+        int result = b->round ? mount_check(b->o->path) : mount_make_directory(b->o->path);
         if (result == 0) {
             result = monitor_resolve(&b->monitor, b->o->path, real);
         }
@@ -246,7 +247,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t
         if (result == 0) {
             result = step(b);
         }
-        result = files_name_outage(b->o->path, files_undo_if_denied(b->o->path, result));
+        result = mount_name_outage(b->o->path, mount_undo_if_denied(b->o->path, result));
         if (result == -ECANCELED || (result == -ENOENT && step == step_confirm)) {
             say("lost the place in %s; the others may have gone on", b->o->path);
             return CTL_EXIT_LOCK_LOST;
@@ -258,7 +259,7 @@ static int await_step(struct barrier *b, int (*step)(struct barrier *b), int64_t
             say_cannot(result == -EEXIST ? "take a name that another member has in" : "wait at",
                        b->o->path, result);
         }
-        if (files_is_permanent(result) || result == -EEXIST || result == -EROFS) {
+        if (mount_is_permanent(result) || result == -EEXIST || result == -EROFS) {
             return CTL_EXIT_UNAVAILABLE;
         }
         if (clock_boot_ms() >= deadline_ms) {

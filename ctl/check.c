@@ -16,6 +16,7 @@
 #include "common/version.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/timed_calls.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
@@ -44,7 +45,7 @@ struct daemon_query {
 static bool is_mode_stored(const char *dir)
 {
     int64_t has_mode = 0;
-    return files_read_number(dir, "hasMode", &has_mode) == 0 && has_mode != 0;
+    return mount_read_number(dir, "hasMode", &has_mode) == 0 && has_mode != 0;
 }
 
 /* Reads user.zk.check from the root of the mount, which may be above q->path. The daemon samples

@@ -14,7 +14,7 @@
  * subcommands in this directory may use all of them.
  *
  *      core/       makes decisions, without any I/O
- *      base/       wraps files, inotify, messages, signals and child processes
+ *      base/       wraps files, the mount, inotify, messages, signals and child processes
  *      supervise/  runs a user's command, forwards signals and the terminal, and terminates it
  *      install/    renders, checks and installs a local copy, and rolls it back
  *      publish/    stores a value by compare-and-set, and keeps its history

@@ -19,6 +19,7 @@
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/monitor.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
 #include "ctl/core/words.h"
@@ -44,7 +45,7 @@ static void say_name_taken(const char *dir, const char *name)
  * mount waits for such a name in case its owner is a session that is about to expire. */
 static void note_wait(const char *dir, const char *path)
 {
-    if (files_check_session(dir) == 0 && access(path, F_OK) == 0) {
+    if (mount_check_session(dir) == 0 && access(path, F_OK) == 0) {
         say_waiting("waiting for the name %s in %s, which another instance has",
                     files_base_name(path), dir);
         if (*first_try == FIRST_TRY_PENDING) {
@@ -58,17 +59,17 @@ static int list_instance(const struct ctl_options *o, const char *name)
 {
     struct buf line = BUF_EMPTY;
     buf_printf(&line, "%s\n", o->operands[1]);
-    int err = files_make_directory(o->path);
+    int err = mount_make_directory(o->path);
     char *path = xasprintf("%s/%s", o->path, name);
     if (!err) {
         note_wait(o->path, path);
     }
-    int fd = err ? err : files_create_znode(o->path, "service", name, &line);
+    int fd = err ? err : mount_create_znode(o->path, "service", name, &line);
     buf_fini(&line);
     if (fd == -EEXIST) {
         say_name_taken(o->path, name);
     } else if (fd < 0) {
-        say_cannot("register in", o->path, files_undo_if_denied(o->path, fd));
+        say_cannot("register in", o->path, mount_undo_if_denied(o->path, fd));
     } else if (fgetxattr(fd, "user.zk.path", NULL, 0) < 0 && errno == ENODATA) {
         say("%s will be listed in %s when a server answers", name, o->path);
     } else {
@@ -113,14 +114,14 @@ static void await_change(const struct ctl_options *o, struct monitor *m, const c
     monitor_end(m);
     if (o->health || !is_watched || entry < 0) {
         signals_sleep(signals_after(o->interval_ms));
-    } else if (files_holds_znode(entry, o->path) && !signals_stop()) {
+    } else if (mount_holds_znode(entry, o->path) && !signals_stop()) {
         monitor_wait(m, entry, CTL_NEVER);
     }
 }
 
 static bool is_refusal(const char *dir, int err)
 {
-    return files_is_permanent(err) || err == -EEXIST || files_name_outage(dir, err) == -EROFS;
+    return mount_is_permanent(err) || err == -EEXIST || mount_name_outage(dir, err) == -EROFS;
 }
 
 static int keep_listed(const struct ctl_options *o, const char *name)
@@ -135,7 +136,7 @@ static int keep_listed(const struct ctl_options *o, const char *name)
         /* The instance is registered only after a successful health check, even if its znode was
          * merely lost. */
         bool must_change =
-            is_healthy ? !files_holds_znode(entry, o->path) : failures >= o->failures;
+            is_healthy ? !mount_holds_znode(entry, o->path) : failures >= o->failures;
         if (!signals_stop() && must_change) {
             files_close(entry);
             entry = is_healthy ? list_instance(o, name) : -EAGAIN;
@@ -149,7 +150,7 @@ static int keep_listed(const struct ctl_options *o, const char *name)
     }
     if (entry >= 0) {
         close(entry);
-        (void)files_reach_server(o->path); /* wait for the delete, since replies arrive in order */
+        (void)mount_reach_server(o->path); /* wait for the delete, since replies arrive in order */
     }
     return 0;
 }
@@ -260,10 +261,10 @@ int ctl_register(const struct ctl_options *o)
         uint64_t hash = words_hash(WORDS_HASH_START, value, strlen(value));
         name = xasprintf("%s-%08x", o->host, (unsigned)(hash >> 32));
     }
-    int err = files_is_read_only(o->path) ? -EROFS : files_make_directory(o->path);
-    if (!err && o->health && files_check_session(o->path) == 0 && files_is_unreadable(o->path)) {
+    int err = mount_is_read_only(o->path) ? -EROFS : mount_make_directory(o->path);
+    if (!err && o->health && mount_check_session(o->path) == 0 && files_is_unreadable(o->path)) {
         /* Clean up now, since the first successful health check may take a long time. */
-        (void)files_undo_if_denied(o->path, -EACCES);
+        (void)mount_undo_if_denied(o->path, -EACCES);
     }
     int status = is_refusal(o->path, err) ? say_cannot("register in", o->path, err) : run(o, name);
     free(name);

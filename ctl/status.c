@@ -16,6 +16,7 @@
 #include "common/clock.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/timed_calls.h"
 #include "ctl/base/say.h"
 #include "ctl/ctl.h"
@@ -107,7 +108,7 @@ static long long find_metric(const char *stats, const char *name)
 static void copy_metrics(const char *path, struct finding *f)
 {
     struct buf text = BUF_EMPTY;
-    (void)files_read_stats(path, &text);
+    (void)mount_read_stats(path, &text);
     char *stats = buf_take_str(&text);
     f->last_contact_s = find_metric(stats, "zkfs_last_contact_age_seconds");
     f->unregistered_services = find_metric(stats, "zkfs_services_unregistered");
@@ -145,7 +146,7 @@ static void examine(const char *path, struct finding *f)
     int err = statfs(path, &fs) == 0 ? 0 : -errno;
     if (!err) {
         set_health(f, HEALTH_STALE, "the server does not answer");
-        err = files_read_session(path, &text);
+        err = mount_read_session(path, &text);
     }
     if (!err) {
         copy_metrics(path, f);
@@ -160,7 +161,7 @@ static void examine(const char *path, struct finding *f)
         copy_field(session, "\ncache_age_s ", f->cache_age_s, sizeof(f->cache_age_s));
     }
     if (err && (err != -ENOENT || access(path, F_OK) != 0)) {
-        set_failure(f, files_check_mount(path) == -EMEDIUMTYPE ? -EMEDIUMTYPE : err);
+        set_failure(f, mount_check(path) == -EMEDIUMTYPE ? -EMEDIUMTYPE : err);
     } else if (strcmp(state, "offline") == 0) {
         set_health(f, HEALTH_OFFLINE, "no server for longer than the session timeout");
     } else if (strcmp(state, "read-only") == 0) {
@@ -168,7 +169,7 @@ static void examine(const char *path, struct finding *f)
     } else if (strcmp(state, "connected") != 0) {
         set_health(f, HEALTH_STALE, "connecting");
     } else {
-        err = files_check_mount(path);
+        err = mount_check(path);
         int64_t asked_us = clock_now_us();
         int acl_err = !err && getxattr(path, "user.zk.acl", NULL, 0) < 0 ? -errno : 0;
         int64_t answered_us = clock_now_us();

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
 #include "ctl/ctl.h"
@@ -24,7 +25,7 @@ static int catch_up(const struct ctl_options *o, const struct group *g, int64_t 
     } else if (err != -ENOENT) {
         err = err ? err : signals_flock(fd, LOCK_SH, deadline_ms);
         if (err == -EACCES || err == -EROFS) {
-            err = files_reach_server(o->group);
+            err = mount_reach_server(o->group);
         }
     }
     files_close(fd);

@@ -14,6 +14,7 @@
 
 #include "common/clock.h"
 #include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/program.h"
 #include "ctl/base/signals.h"
 #include "ctl/core/mount_table.h"
@@ -128,7 +129,7 @@ void monitor_look_again(struct monitor *m)
 
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device)
 {
-    int err = device == m->device ? 0 : files_check_mount(path);
+    int err = device == m->device ? 0 : mount_check(path);
     if (!err && m->mounts >= 0) {
         m->device = device;
     }

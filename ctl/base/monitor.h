@@ -45,7 +45,7 @@ void monitor_add_mounts(struct monitor *m, const char *path);
  * raise no event. */
 void monitor_look_again(struct monitor *m);
 
-/* Calls files_check_mount for an existing path on the given device. The monitor caches a success,
+/* Calls mount_check for an existing path on the given device. The monitor caches a success,
  * which saves requests to the daemon. */
 int monitor_check_mount(struct monitor *m, const char *path, dev_t device);
 

@@ -6,16 +6,16 @@
 #include <sys/xattr.h>
 
 #include "common/path_below.h"
-#include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/program.h"
 
 struct generation generation_read(const char *dir)
 {
     int64_t mzxid = 0;
     int64_t length = 0;
-    int err = files_read_number(dir, "mzxid", &mzxid);
+    int err = mount_read_number(dir, "mzxid", &mzxid);
     if (!err) {
-        err = files_read_number(dir, "dataLength", &length);
+        err = mount_read_number(dir, "dataLength", &length);
     }
     /* A transaction does not change the mzxid of a directory that has data of its own. */
     if (length > 0 || err == -ENODATA || err == -EOPNOTSUPP || err == -EACCES) {
@@ -32,7 +32,7 @@ void generation_note_missing(struct content_entry *dir, const char *path)
     struct stat st;
     int64_t pzxid = 0;
     if (dir->generation.state != GENERATION_KNOWN ||
-        files_read_number(dir->origin, "pzxid", &pzxid) != 0 || pzxid != dir->generation.mzxid) {
+        mount_read_number(dir->origin, "pzxid", &pzxid) != 0 || pzxid != dir->generation.mzxid) {
         return;
     }
     /* A dangling link, a special file and a file without a znode are always left out, so they are
@@ -52,7 +52,7 @@ static bool has_newer_entry(const struct content *c, size_t top)
     for (size_t i = top; i < c->count && path_is_within(c->entries[i].path, dir->path); i++) {
         const struct content_entry *e = &c->entries[i];
         int64_t zxid = 0;
-        if (files_read_number(e->origin, S_ISDIR(e->mode) ? "pzxid" : "mzxid", &zxid) != 0 ||
+        if (mount_read_number(e->origin, S_ISDIR(e->mode) ? "pzxid" : "mzxid", &zxid) != 0 ||
             zxid > dir->generation.mzxid) {
             return true;
         }
@@ -68,14 +68,14 @@ static int check_directory(const struct content *c, size_t index)
         return state == GENERATION_NONE ? 0 : -CTL_ECHANGING;
     }
     int64_t mzxid = 0;
-    int err = files_read_number(dir->origin, "mzxid", &mzxid);
+    int err = mount_read_number(dir->origin, "mzxid", &mzxid);
     if (index > 0 && (err == -ENOENT || err == -ESTALE)) {
         return 0; /* a transaction that removes a subdirectory also changes the parent's mzxid */
     }
     if (state == GENERATION_UNKNOWN) {
         /* If both attempts to read the mzxid have failed and the mount has no server, the files
          * came from its cache. */
-        if (err && (err == -EHOSTDOWN || files_check_session(dir->origin) == -EHOSTDOWN)) {
+        if (err && (err == -EHOSTDOWN || mount_check_session(dir->origin) == -EHOSTDOWN)) {
             return 0;
         }
         return err ? err : -CTL_ECHANGING;

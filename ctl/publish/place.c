@@ -11,6 +11,7 @@
 
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/mount.h"
 
 enum { SYNC_TRIES = 5 };
 
@@ -25,7 +26,7 @@ static bool cut_name(char *path)
     return true;
 }
 
-/* Syncs the mount that contains an existing path. Unlike files_reach_leader, this function waits
+/* Syncs the mount that contains an existing path. Unlike mount_reach_leader, this function waits
  * for a mount that is reconnecting. It retries after EIO, which is how the request fails if the
  * connection is lost. */
 static int sync_existing(const char *path)
@@ -35,9 +36,9 @@ static int sync_existing(const char *path)
         err = getxattr(path, "user.zk.sync", NULL, 0) < 0 ? -errno : 0;
     }
     if (err == -ENODATA || err == -EOPNOTSUPP) {
-        return files_check_mount(path); /* other file systems lack the attribute */
+        return mount_check(path); /* other file systems lack the attribute */
     }
-    return files_name_outage(path, err);
+    return mount_name_outage(path, err);
 }
 
 int place_sync(const char *path)
@@ -100,7 +101,7 @@ static int resolve(struct place *p, const char *existing, const char *missing)
         return -EMEDIUMTYPE;
     }
     int64_t stores_modes = 0;
-    int err = files_read_number(p->existing, "storesModes", &stores_modes);
+    int err = mount_read_number(p->existing, "storesModes", &stores_modes);
     if (err) {
         return err;
     }
