@@ -230,12 +230,10 @@ static void print_line(struct buf *out, const struct probe *p)
     if (f->saves_dropped > 0) {
         buf_printf(out, ", dropped saves: %lld", f->saves_dropped);
     }
-    /* Print the lock directory and the release only on a terminal. Scripts may expect a healthy
-     * mount's line to end with the round trip time, and can get both from --json. */
-    if (f->lock_dir[0] && isatty(STDOUT_FILENO)) {
+    if (f->lock_dir[0]) {
         print_text(out, ", lock directory ", f->lock_dir, WORDS_TERMINAL);
     }
-    if (f->version[0] && isatty(STDOUT_FILENO)) {
+    if (f->version[0]) {
         print_text(out, ", zkfs ", f->version, WORDS_TERMINAL);
     }
     buf_append_str(out, "\n");

@@ -241,9 +241,7 @@ def test_daemon_reports_its_events_and_its_release(bench, ctl, zk, mount):
     assert f"this daemon is zkfs {release}\n" in mount.process.log()
     status = ["status", "--timeout", 60, mount.path]
     assert json.loads(ctl.run(*status, "--json").stdout)[0]["version"] == release
-    terminal = Terminal(bench, [ZKFSCTL, *status])
-    terminal.wait_to_see(f" ms, zkfs {release}")
-    assert terminal.end() == 0
+    assert ctl.run(*status).stdout.endswith(f" ms, zkfs {release}\n")
 
 
 def test_mounts_that_cannot_be_checked(bench, ctl, mount_with):

@@ -9,7 +9,6 @@ import pytest
 
 from harness.bench import REPO
 from harness.ctl import ZKFSCTL, Ctl, await_log
-from harness.terminal import Terminal
 from harness.waiting import wait_for
 
 VERBS = ["follow", "wait", "publish", "lock", "register", "enqueue", "consume", "barrier", "status", "check"]
@@ -142,7 +141,7 @@ def test_register_and_status_while_the_disk_cache_is_served(bench, ctl, new_moun
     assert zk.get("/web/a")[0] == b"here:80\n"
 
 
-def test_lock_directory_is_shown_with_its_chroot(bench, ctl, server, new_mount, zk):
+def test_lock_directory_is_shown_with_its_chroot(ctl, server, new_mount, zk):
     """Mounts with different chroots do not share a layout's lock directory, and nothing else shows that."""
     zk.create("/app")
     mount = new_mount(hosts=f"{server.hosts}/app", options=["layout=kafka"])
@@ -150,7 +149,4 @@ def test_lock_directory_is_shown_with_its_chroot(bench, ctl, server, new_mount, 
     assert list(mount.session().items())[-1] == ("lock_dir", "/app/zkfs/locks")
     await_log(mount.process, "below the znode /app/zkfs/locks")
     assert json.loads(ctl.run(*status, "--json").stdout)[0]["lock_dir"] == "/app/zkfs/locks"
-    assert ctl.run(*status).stdout.endswith(" ms\n")
-    terminal = Terminal(bench, [ZKFSCTL, *status])
-    terminal.wait_to_see(" ms, lock directory /app/zkfs/locks")
-    assert terminal.end() == 0
+    assert " ms, lock directory /app/zkfs/locks, zkfs " in ctl.run(*status).stdout

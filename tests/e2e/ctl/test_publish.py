@@ -11,7 +11,6 @@ from kazoo.security import make_acl, make_digest_acl
 from harness.bench import REPO
 from harness.ctl import ZKFSCTL, await_log
 from harness.publishing import entries_of, start_followers, states_of, words_of
-from harness.terminal import Terminal
 from harness.waiting import wait_for
 
 HEADER = b"zkfsctl 1\nfile ../conf\n\n"
@@ -233,7 +232,7 @@ def test_ordinary_user_publishes_a_read_only_file_with_a_history(bench, new_moun
     assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/1", "history/log")] == [0o400, 0o400, 0o600]
 
 
-def test_terminal_is_warned_of_a_new_file_that_is_more_readable_than_its_source(bench, ctl, new_mount):
+def test_new_file_that_is_more_readable_than_its_source_gets_a_warning(bench, new_mount):
     new_mount(options=["posix"])
     for name, mode in ("key", 0o600), ("public", 0o644):
         bench.path(name).write_text(name)
@@ -247,9 +246,8 @@ def test_terminal_is_warned_of_a_new_file_that_is_more_readable_than_its_source(
         ("cat key | $0 publish - mnt/e", False),
         ("$0 publish public mnt/f", False),
     ):
-        terminal = Terminal(bench, ["sh", "-c", f"umask 022; {script}", ZKFSCTL])
-        assert terminal.end() == 0 and ("has mode 644, although its source has mode 600" in terminal.shown) == warns, script
-    assert ctl.run("publish", "key", "mnt/g").stderr == ""
+        said = bench.run(["sh", "-c", f"umask 022; {script}", ZKFSCTL]).stderr
+        assert ("has mode 644, although its source has mode 600" in said) == warns, script
 
 
 def test_open_file_returns_with_the_acl_of_the_mount(ctl, mount, new_mount, zk):
@@ -341,16 +339,15 @@ def test_damaged_history_does_not_prevent_the_restore(bench, zk, publisher):
     assert publisher.wait() == 1 and "damaged in line 1" in publisher.log() and zk.get("/conf")[0] == b"old"
 
 
-def test_value_that_replaces_an_unfinished_rollout_gets_a_warning_at_a_terminal(bench, ctl, mount):
+def test_value_that_replaces_an_unfinished_rollout_gets_a_warning(bench, ctl, mount):
     mount.write("conf", b"old")
     words = [*words_of(mount, "value", group=True), "--hosts", 1, "--timeout", 0.1]
     for value, warns in ("a", False), ("a", False), ("b", True):
         bench.path("value").write_text(value)
-        terminal = Terminal(bench, [ZKFSCTL, *words])
-        assert terminal.end() == 75 and ("history/2 has not finished" in terminal.shown) == warns
-    bench.path("value").write_text("c")
-    said = ctl.run(*words).stderr
-    assert "has not finished" not in said and "run the same command again" in said and said.endswith("the new value is stored\n")
+        done = ctl.run(*words)
+        assert done.returncode == 75 and ("history/2 has not finished" in done.stderr) == warns
+    said = done.stderr
+    assert "run the same command again" in said and said.endswith("the new value is stored\n")
 
 
 def test_timeout_restores_nothing(ctl, mount, zk):

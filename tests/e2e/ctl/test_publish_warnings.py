@@ -18,20 +18,11 @@ LOCAL = [make_acl("ip", "127.0.0.1", all=True)]
 WRITES = {rawzk.CREATE, rawzk.DELETE, rawzk.SET_DATA, rawzk.SET_ACL}
 
 
-def publish_in_script(ctl, *words):
+def publish(ctl, *words):
     """Returns standard error."""
     done = ctl.run("publish", *words)
     assert done.returncode == 0, done.stderr
     return done.stderr
-
-
-def publish(ctl, *words):
-    """Returns the messages that a user sees: at a terminal, or for a preview even in a script."""
-    if "--dry-run" in words:
-        return publish_in_script(ctl, *words)
-    terminal = Terminal(ctl.bench, [ZKFSCTL, "publish", *words])
-    assert terminal.end() == 0, terminal.shown
-    return terminal.shown
 
 
 def test_dry_run_lists_the_changes_and_writes_nothing(bench, tap, ctl, new_mount, zk):
@@ -92,7 +83,7 @@ def test_dry_run_fails_as_the_real_command_does(bench, ctl, mount, zk):
 
 
 @pytest.mark.parametrize("has_posix", [True, False], ids=["posix", "plain"])
-def test_new_file_that_is_exposed_is_named_in_advance_and_at_a_terminal(bench, ctl, new_mount, has_posix):
+def test_new_file_that_is_exposed_is_named_in_advance_and_afterwards(bench, ctl, new_mount, has_posix):
     mount = new_mount(options=["posix"] * has_posix)
     for name in "own", "parent", "group":
         make(bench, name, {"key": b"1", "main": b"1"})
@@ -116,52 +107,22 @@ def test_new_file_that_is_exposed_is_named_in_advance_and_at_a_terminal(bench, c
             assert re.fullmatch(r"zkfsctl: warning: .*/key\b.*\n" if is_exposed else "", said), (source, path, option, said)
 
 
-def test_changed_file_is_named_only_at_a_terminal_or_in_a_dry_run(bench, ctl, mount):
+def test_changed_file_is_named_in_a_dry_run_and_in_a_script(bench, ctl, mount):
     source = make(bench, "source", {f"f{n}": b"0" for n in range(5)})
     assert publish(ctl, source, mount / "conf") == ""
     source.chmod(0o700)
     (source / "f0").write_text("1")
-    assert "conf/f0;" in publish(ctl, source, mount / "conf", "--dry-run") and publish_in_script(ctl, source, mount / "conf") == ""
+    assert "conf/f0;" in publish(ctl, source, mount / "conf", "--dry-run") and "conf/f0;" in publish(ctl, source, mount / "conf")
     for file in source.iterdir():
         file.write_text("2")
     assert re.fullmatch(r"zkfsctl: warning: .*conf/f2 and 2 more;.*\n", publish(ctl, source, mount / "conf"))
 
 
-def test_scheduled_job_that_succeeds_prints_no_warning(bench, ctl, new_mount, zk):
-    """Each of these commands is right for some job, and cron mails whatever the job prints."""
-    def is_warned_only_in_a_preview(*words):
-        return "warning" in publish_in_script(ctl, *words, "--dry-run") and publish_in_script(ctl, *words) == ""
-
-    mount = new_mount(options=["posix"])
-    private = make(bench, "private", {"main": b"1"})
-    (private / "main").chmod(0o600)
-    assert is_warned_only_in_a_preview(private / "main", mount / "file"), "a source from mktemp"
-    (mount / "dir").mkdir()
-    (private / "main").chmod(0o644)
-    private.chmod(0o700)
-    assert is_warned_only_in_a_preview(private, mount / "dir"), "a source from mktemp -d"
-    assert is_warned_only_in_a_preview(make(bench, "checkout", {"main": b"1", ".git/HEAD": b"1"}), mount / "checkout")
-
-    plain, history = make(bench, "plain", {"main": b"1"}), ["--history", mount / "site/history"]
-    assert publish_in_script(ctl, plain, mount / "site/conf", *history) == ""
-    mount.write("site/conf/drift", b"1")
-    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "a job that removes what others have added"
-    (mount / "site/conf/main").chmod(0o600)
-    (plain / "main").write_text("the first secret")
-    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "the history has only public values"
-    assert publish_in_script(ctl, make(bench, "without", {"other": b"1"}), mount / "site/conf", *history) == ""
-    assert is_warned_only_in_a_preview(plain, mount / "site/conf", *history), "the file is to stay private"
-    assert is_warned_only_in_a_preview(plain, mount / "site"), "a job that resets a tree for tests"
-
-    zk.create("/staged", b"1", acl=LOCAL)
-    assert publish_in_script(ctl, mount / "staged", mount / "released") == ""
-
-
 def test_scheduled_job_is_told_of_a_mode_that_it_has_requested_in_vain(bench, ctl, new_mount):
     mount, source = new_mount(options=["posix"]), make(bench, "source", {"key": b"1"})
-    assert publish_in_script(ctl, source, mount / "conf") == ""
+    assert publish(ctl, source, mount / "conf") == ""
     (source / "key").write_text("2")
-    assert "conf/key" in publish_in_script(ctl, source, mount / "conf", "--mode", "600")
+    assert "conf/key" in publish(ctl, source, mount / "conf", "--mode", "600")
 
 
 def test_here_document_is_no_private_source(bench, mount):
@@ -246,7 +207,7 @@ def test_script_is_told_of_a_mode_from_the_history_if_the_hosts_reject_it(bench,
     source = make(bench, "source", {"main": b"1", "extra": b"1"})
     (source / "extra").chmod(0o600)
     for name in source, make(bench, "without", {"main": b"1"}):
-        assert publish_in_script(ctl, *words_of(mount, name)[1:]) == ""
+        assert publish(ctl, *words_of(mount, name)[1:]) == ""
     common = [mount / "conf", "--group", mount / "rollout", "--timeout", TIMEOUT]
     ctl.start("follow", *common, "--to", "etc", "--settle", 0, "--check", 'test ! -e "$ZKFS_FILE/extra"', "--", "true")
     assert ctl.run("wait", *common, "--hosts", 1).returncode == 0
@@ -295,8 +256,9 @@ def is_refused(ctl, zk, cause, *words):
     return real.returncode == 1 and before == (zk.exists("/"), znodes_of(zk, ""))
 
 
-def is_accepted(ctl, *words):
-    return ctl.run("publish", *words, "--strict", "--dry-run").returncode == 0 and publish_in_script(ctl, *words, "--strict") == ""
+def is_accepted(ctl, *words, says=""):
+    """`says` must match all of standard error."""
+    return ctl.run("publish", *words, "--strict", "--dry-run").returncode == 0 and re.fullmatch(says, publish(ctl, *words, "--strict"))
 
 
 def test_strict_refuses_deletions_that_seem_to_be_mistakes(bench, ctl, mount, zk):
@@ -305,8 +267,9 @@ def test_strict_refuses_deletions_that_seem_to_be_mistakes(bench, ctl, mount, zk
     assert is_accepted(ctl, make(bench, "two", {"main": b"2"}), *words), "an ordinary deletion"
     assert is_refused(ctl, zk, "would delete the history", "two", mount / "site", "--history", mount / "other")
     assert is_refused(ctl, zk, "every previous entry", make(bench, "three", {"renamed": b"3"}), *words)
-    assert is_accepted(ctl, "three", *words, "--base", "two")
-    assert is_accepted(ctl, mount / "site/history/2", *words) and files_of(zk, "/site/conf") == {"main": b"2"}, "a rollback"
+    assert is_accepted(ctl, "three", *words, "--base", "two", says=".*every previous entry.*\n")
+    assert is_accepted(ctl, mount / "site/history/2", *words, says=".*every previous entry.*\n")
+    assert files_of(zk, "/site/conf") == {"main": b"2"}, "a rollback"
     zk.create("/site/conf/theirs", b"1")
     assert is_refused(ctl, zk, "conf/theirs", "one", *words)
     assert is_accepted(ctl, "one", *words, "--base", make(bench, "base", {"main": b"2", "theirs": b"1"}))
@@ -332,7 +295,7 @@ def test_strict_names_base_only_if_that_lifts_the_refusal(bench, ctl, mount, zk)
     assert is_refused(ctl, zk, "give --base", make(bench, "two", {"renamed": b"2"}), mount / "site/conf")
     assert is_refused(ctl, zk, "if you intend this, repeat", "two", mount / "site"), "--base does not delete a history"
     bench.sh("cp -r mnt/site/conf copy")
-    assert is_accepted(ctl, "two", mount / "site/conf", "--base", "copy")
+    assert is_accepted(ctl, "two", mount / "site/conf", "--base", "copy", says=".*every previous entry.*\n")
 
 
 def test_strict_advises_chmod_for_a_source_from_mktemp(bench, ctl, mount, zk):
@@ -382,7 +345,7 @@ def test_strict_predicts_the_acl_of_a_new_file(ctl, mount, new_mount, zk):
 
 def test_strict_sees_an_entry_that_is_added_while_it_waits_for_the_history(bench, ctl, mount, zk):
     words = [mount / "conf", "--history", mount / "history", "--strict"]
-    assert publish_in_script(ctl, make(bench, "one", {"main": b"1"}), *words) == ""
+    assert publish(ctl, make(bench, "one", {"main": b"1"}), *words) == ""
     with zk.Lock("/history"):
         publisher = ctl.start("publish", make(bench, "two", {"main": b"2"}), *words)
         wait_for("it queues", lambda: sum("__lock__" in name for name in zk.get_children("/history")) == 2)

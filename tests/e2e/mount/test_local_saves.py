@@ -172,7 +172,7 @@ def test_refused_save_is_logged_and_counted(bench, server, mount, zk):
                 expected.append((f"/d/{name}", "Disk quota exceeded"))
                 wait_for(mount.process.log, lambda: dropped(mount) == expected)
     assert zk.get("/d/f")[0] == b"old" and zk.get_children("/d") == ["f"]
-    assert bench.run([ZKFSCTL, "status", mount.path]).stdout.endswith(", dropped saves: 12\n")
+    assert ", dropped saves: 12, " in bench.run([ZKFSCTL, "status", mount.path]).stdout
     assert json.loads(bench.run([ZKFSCTL, "status", "--json", mount.path]).stdout)[0]["saves_dropped"] == 12
 
 
