@@ -2,12 +2,11 @@
 """Decides where the directory of the secrets is, and whether that place is safe. The module is pure."""
 from __future__ import annotations
 
-import codecs
 import os.path
 import re
 from dataclasses import dataclass, field
 
-from .errors import join, require
+from .errors import Refusal, join, require
 from .settings import LOGINS
 
 PLAIN_NAME, HIDDEN_NAME = "secrets", ".secrets"
@@ -32,10 +31,13 @@ class Directory:
     hidden_names: list[str] = field(default_factory=list)  # the files of HIDDEN_NAME, if this is PLAIN_NAME beside it
 
 
-def decode(content: bytes) -> str:
-    """Reads a file that an editor has saved with a byte order mark or with CRLF as the clean file."""
-    encoding = "utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
-    return content.decode(encoding, errors="replace").replace("\r\n", "\n")
+def decode(content: bytes, path: str) -> str:
+    """Reads a file that an editor has saved with a UTF-8 byte order mark or with CRLF as the clean file."""
+    require(b"\0" not in content, f"{path} has a NUL byte or is saved as UTF-16. Save it as UTF-8.")
+    try:
+        return content.decode("utf-8-sig").replace("\r\n", "\n")
+    except UnicodeDecodeError:
+        raise Refusal(f"{path} is not UTF-8. Save it as UTF-8.") from None
 
 
 def find_inventory(path: str, inventory_directories: list[str]) -> str:
@@ -70,12 +72,9 @@ def choose_sample(directory: Directory) -> str:
 
 
 def check_place(directory: Directory, new_names: list[str]) -> list[str]:
-    """Refuses to put the first secrets into an unsafe place. Returns warnings, because a deployment that is there must keep working.
-
-    `new_names` are the files that the run is about to write.
-    """
+    """Refuses secrets in an unsafe place, and returns warnings. `new_names` are the files that the run is about to write."""
     path, private = directory.path, list_private(directory)
-    problem = ""
+    problem = remedy = ""
     if directory.inventory:
         hidden = os.path.join(os.path.dirname(path), HIDDEN_NAME)
         problem = f"Ansible reads the files in {path} as a part of the inventory {directory.inventory}, and shows passwords as host names."
@@ -83,8 +82,9 @@ def check_place(directory: Directory, new_names: list[str]) -> list[str]:
     elif directory.is_in_collection:
         problem = f"{path} is inside the installed collection, so the next installation of the collection deletes it."
         remedy = "Move the directory, and give zkfs_secrets a path that is relative to the inventory."
-    require(not problem or private or not new_names, f"{problem} Remove the variable zkfs_secrets, or give it another place.")
-    warnings = [f"{problem} {remedy}"] if problem and private else []
+    require(not problem or not private, f"{problem} {remedy}")
+    require(not problem or not new_names, f"{problem} Remove the variable zkfs_secrets, or give it another place.")
+    warnings = []
     if OWN_NAMES & set(directory.hidden_names):
         warnings.append(f"The run uses {path}, and ignores the secrets in {HIDDEN_NAME} beside it. Keep only the current directory.")
     if choose_sample(directory) and (clear := [name for name in private if name not in directory.encrypted + new_names]):

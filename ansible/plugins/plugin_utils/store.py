@@ -2,6 +2,7 @@
 """Reads and writes the directory of the secrets on the control machine."""
 from __future__ import annotations
 
+import codecs
 import os
 import tempfile
 import time
@@ -16,7 +17,7 @@ from .secret_files import FORMED, HIDDEN_NAME, PLAIN_NAME, RECORD, Directory, ch
 from .settings import LOGINS, Host, Shared
 
 COLLECTION = Path(__file__).parents[2]
-VAULT_HEADER = "$ANSIBLE_VAULT;"
+VAULT_HEADER = b"$ANSIBLE_VAULT;"
 
 
 class Vault(Protocol):
@@ -53,7 +54,7 @@ def is_encrypted(path: Path) -> bool:
     if not path.is_file() or not os.access(path, os.R_OK):
         return False
     with path.open("rb") as file:
-        return decode(file.read(64)).startswith(VAULT_HEADER)
+        return file.read(64).removeprefix(codecs.BOM_UTF8).startswith(VAULT_HEADER)
 
 
 class Store:
@@ -69,10 +70,10 @@ class Store:
         except OSError as error:
             require(isinstance(error, FileNotFoundError) and not path.is_symlink(), f"Cannot read {path}: {error.strerror}.")
             return ""
-        if decode(content).startswith(VAULT_HEADER):
-            require(content.startswith(VAULT_HEADER.encode()), f"{path} has a byte order mark, with which Ansible Vault cannot read it.")
+        require(not content.startswith(codecs.BOM_UTF8 + VAULT_HEADER), f"{path} has a byte order mark, with which Ansible Vault cannot read it.")
+        if content.startswith(VAULT_HEADER):
             content = self.vault.decrypt(str(path))
-        return decode(content)
+        return decode(content, str(path))
 
     def read_passwords(self, given: Mapping[str, Any], suffix: str) -> dict[str, str]:
         found = {login: str(given[login]).removeprefix("\ufeff") if login in given else self.read(f"{login}.{suffix}") for login in LOGINS}
@@ -117,7 +118,7 @@ class Store:
             self.write(".gitignore", b"*\n")
 
         def seal(content: bytes) -> bytes:
-            is_clear = not content.startswith(VAULT_HEADER.encode())
+            is_clear = not content.startswith(VAULT_HEADER)
             return self.vault.encrypt(content, str(self.directory / sample)) if sample and is_clear else content
 
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())

@@ -98,11 +98,11 @@ def test_no_first_secret_goes_into_an_inventory_directory(site):
     refuses(site, "shows passwords as host names")
 
 
-def test_secrets_in_an_inventory_directory_keep_working_with_a_warning(deployed):
+def test_secrets_in_an_inventory_directory_are_refused_until_they_are_moved(deployed):
     deployed.inventory_directories = [str(deployed.directory)]
-    rename(deployed, "admin.password", "admin.old-password")
-    [note] = deployed.deploy()["notes"]
-    assert f"Move the directory to {deployed.directory}/.secrets" in note and "change the passwords" in note
+    refuses(deployed, f"Move the directory to {deployed.directory}/.secrets.*change the passwords")
+    deployed.variables["zkfs_secrets"] = deployed.secrets.rename(deployed.directory / ".secrets").name
+    assert deployed.deploy()["notes"] == []
 
 
 def test_no_first_secret_goes_into_the_installed_collection(site):
@@ -117,8 +117,7 @@ def test_no_first_secret_goes_into_the_installed_collection(site):
 @pytest.mark.parametrize("convert", [
     lambda text: text.replace("\n", "\r\n").encode(),
     lambda text: codecs.BOM_UTF8 + text.encode(),
-    lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-], ids=["CRLF", "byte order mark", "UTF-16"])
+], ids=["CRLF", "byte order mark"])
 def test_files_from_other_editors_are_read_as_the_clean_files(deployed, convert):
     before = deployed.store.read_secrets(deployed.list_hosts())
     for path in deployed.secrets.iterdir():
@@ -126,6 +125,26 @@ def test_files_from_other_editors_are_read_as_the_clean_files(deployed, convert)
         path.write_bytes(convert(text + "\n" * path.name.endswith("password")))
     assert deployed.store.read_secrets(deployed.list_hosts()) == before
     assert deployed.plan()["record"] == ""
+
+
+@pytest.mark.parametrize("encoding, cause", [("latin-1", "is not UTF-8"), ("utf-16", "UTF-16"), ("utf-16-le", "UTF-16")])
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_a_password_in_another_encoding_is_refused(tmp_path, encoding, cause, is_encrypted):
+    """Replacing the invalid bytes would make different passwords equal."""
+    content = "pässword".encode(encoding)
+    (tmp_path / "admin.password").write_bytes(b"$ANSIBLE_VAULT;1.1;AES256\n" + content[::-1] if is_encrypted else content)
+    with pytest.raises(Refusal, match=f"admin.password .*{cause}.*Save it as UTF-8"):
+        store.Store(str(tmp_path), ReversingVault()).read("admin.password")
+
+
+def test_an_encrypted_file_with_a_byte_order_mark_is_refused(deployed):
+    (deployed.secrets / "web.pem").write_bytes(codecs.BOM_UTF8 + b"$ANSIBLE_VAULT;1.1;AES256\n")
+    refuses(deployed, "web.pem has a byte order mark")
+
+
+def test_a_binary_file_among_the_secrets_is_ignored(deployed):
+    (deployed.secrets / "keystore.p12").write_bytes(b"\x30\x82\x00\xff")
+    assert deployed.deploy()["notes"] == []
 
 
 def test_a_dangling_link_is_not_a_missing_secret(deployed):
