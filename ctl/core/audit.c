@@ -371,10 +371,9 @@ static void check_read_mode(const struct audit_input *in, struct findings *f)
 {
     if (audit_is_set(in, "page_cache") && !audit_is_set(in, "page_cache_requested")) {
         findings_add(f, AUDIT_MIXED_READS,
-                     "unmount, and mount again with direct_io, or with page_cache if programs need "
-                     "shared mappings",
-                     "before Linux 6.6 the mount uses the page cache, so a read during a change "
-                     "can mix two versions of a file");
+                     "unmount and mount again, or add page_cache if programs need shared mappings",
+                     "the mount has inherited page_cache from an earlier daemon, so a read during "
+                     "a change can mix two versions of a file");
     }
 }
 

@@ -45,7 +45,7 @@ services:
     image: zkfs:0.9.0
     pull_policy: never
     restart: unless-stopped
-    command: ["zk1,zk2,zk3", /zk/tree, -o, "allow_other,direct_io,keep_trying"]
+    command: ["zk1,zk2,zk3", /zk/tree, -o, "allow_other,keep_trying"]
     depends_on: [zk1, zk2, zk3]
     # The daemon needs root, the host's PID namespace and SYS_PTRACE to identify the processes of other containers.
     user: root

@@ -27,7 +27,7 @@ struct journal_header {
     _Atomic uint64_t range;
     uint64_t seed;
     uint64_t pid_namespace;   /* the inode number of the daemon's PID namespace */
-    uint32_t uses_page_cache; /* the read mode that was chosen at FUSE_INIT */
+    uint32_t uses_page_cache; /* the read mode at FUSE_INIT, which every successor keeps */
     /* The number of event helper processes that have been started. The next pid is written to
      * helpers[next_helper % JOURNAL_HELPERS]. */
     uint32_t next_helper;

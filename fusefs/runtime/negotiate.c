@@ -22,16 +22,6 @@ bool negotiate_maps_direct_files(const struct fusefs *fs)
     return fs->can_map_direct_files && !fs->options.page_cache && !fs->options.direct_io;
 }
 
-static void choose_read_mode(struct fusefs *fs)
-{
-    struct fusefs_options *o = &fs->options;
-    if (!fs->can_map_direct_files && !o->direct_io && !proc_access_limit(o->allow_other)) {
-        pthread_mutex_lock(&fs->lock);
-        o->page_cache = true;
-        pthread_mutex_unlock(&fs->lock);
-    }
-}
-
 void negotiate_log(struct fusefs *fs)
 {
     const struct fusefs_options *o = &fs->options;
@@ -47,13 +37,12 @@ void negotiate_log(struct fusefs *fs)
                  "kernel.yama.ptrace_scope hides the system calls of callers: directory walks "
                  "set watches, and with page_cache more reads can mix two versions");
     }
-    if (o->page_cache && !fs->can_map_direct_files) {
-        log_info("fusefs",
-                 "read mode: using page_cache: before Linux 6.6, shared mappings need it");
+    if (o->page_cache && !fs->requested_page_cache) {
+        log_info("fusefs", "read mode: page_cache, inherited; mount again to get direct I/O");
     } else if (o->page_cache) {
         log_info("fusefs", "read mode: page_cache, as requested");
     } else if (o->direct_io) {
-        log_info("fusefs", "read mode: direct I/O without shared mappings, as requested");
+        log_info("fusefs", "read mode: direct I/O without shared mappings (direct_io)");
     } else if (!fs->can_map_direct_files) {
         log_info("fusefs", "read mode: direct I/O; shared mappings fail with ENODEV: they need "
                            "Linux 6.6, or -o page_cache");
@@ -65,7 +54,6 @@ void negotiate_log(struct fusefs *fs)
 void negotiate_init(void *userdata, struct fuse_conn_info *conn)
 {
     struct fusefs *fs = userdata;
-    choose_read_mode(fs);
     negotiate_log(fs);
     conn->want &= ~(unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_DIRECT_IO_ALLOW_MMAP);
     if (!fs->options.page_cache) {

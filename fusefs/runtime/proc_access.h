@@ -11,9 +11,7 @@
 const char *proc_access_limit(bool allows_other_users);
 
 /* Returns true if the Yama security module keeps the daemon from reading /proc/TID/syscall. A
- * caller's other files in /proc stay readable. This check is deliberately not part of
- * proc_access_limit, whose result selects the read mode. If Yama affected the read mode, shared
- * mappings would break before Linux 6.6. */
+ * caller's other files in /proc stay readable. */
 bool proc_access_hides_syscalls(void);
 
 #endif

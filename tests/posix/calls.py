@@ -329,12 +329,11 @@ def _(d):
         os.fsync(fd)
 
 
-@works("copy_file_range", "between two files")
+@refused("copy_file_range", "EINVAL", "the kernel could cut the copy short")
 def _(d):
     with Open(make(d / "f"), os.O_RDONLY) as source:
         with Open(d / "g", os.O_CREAT | os.O_WRONLY) as target:
-            assert os.copy_file_range(source, target, 100) == 10
-    assert (d / "g").read_bytes() == b"0123456789"
+            os.copy_file_range(source, target, 100)
 
 
 @works("sendfile", "from a file, and into one")

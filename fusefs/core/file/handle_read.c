@@ -88,7 +88,7 @@ bool handle_start_over(struct handle *h)
     }
     drop_committed(h);
     if (!h->cached) {
-        h->reader.pass.is_over = true;
+        pass_end(&h->reader.pass);
         dirty_note(&h->dirty);
     }
     if (!can_move_on(h)) {
@@ -123,13 +123,22 @@ void handle_outdate_readers(const struct core *core, struct inode *inode)
     }
 }
 
+/* Returns true if a read at this offset meets the end of h's version a second time (pass.h). If the
+ * latest value is not cached, it has to be fetched first, because it may be an append. */
+static bool repeats_end(const struct handle *h, off_t offset)
+{
+    return (h->node->value || memfile_is(h->inode)) &&
+           pass_repeats_end(&h->reader.pass, (size_t)offset);
+}
+
 /* Returns true if a read at this offset continues an unfinished read-through of the file, and so
  * must see the same version as the earlier reads. The offset is ignored for a handle that uses the
  * page cache, because the kernel then reads whole pages in any order. */
 static bool goes_on(const struct handle *h, off_t offset, int64_t now_ms)
 {
-    return h->cached ? h->core->compat->is_in_cached_pass(h)
-                     : pass_goes_on(&h->reader.pass, (size_t)offset, now_ms);
+    return h->cached
+               ? h->core->compat->is_in_cached_pass(h)
+               : pass_goes_on(&h->reader.pass, (size_t)offset, now_ms) || repeats_end(h, offset);
 }
 
 bool handle_moves_on(const struct handle *h, off_t offset, int64_t now_ms)
@@ -142,7 +151,7 @@ void handle_share(struct handle *h, const struct value *whole, int64_t now_ms)
 {
     /* For a handle that uses the page cache, only the next GETATTR shows whether the reader is
      * partway through the file, so assume that it is. */
-    bool may_go_on = h->cached || goes_on(h, 1, now_ms);
+    bool may_go_on = h->cached || goes_on(h, 1, now_ms) || h->reader.pass.has_met_end;
     if (!handle_is_old(h) || value_is_prefix(h->value, whole) || !may_go_on) {
         handle_reset(h);
     }
@@ -158,6 +167,15 @@ void handle_hold_unstored(struct handle *h, const struct draft *draft)
     }
 }
 
+static void note_read(struct handle *h, off_t offset, size_t len)
+{
+    pass_note_read(&h->reader.pass, (size_t)offset, len);
+    if (h->is_writable && h->reader.pass.is_over) {
+        /* A writer does not linger on an old version, on which its changes would conflict. */
+        pass_end(&h->reader.pass);
+    }
+}
+
 const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *len)
 {
     if (memfile_is(h->inode) && h->value && !goes_on(h, offset, now_ms)) {
@@ -168,7 +186,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
             h->core->compat->note_cached_read(h, offset);
         }
         *len = handle_size(h);
-        pass_note_read(&h->reader.pass, (size_t)offset, *len);
+        note_read(h, offset, *len);
         return *len ? h->inode->memfile->draft.data : "";
     }
     if (h->node->value && handle_moves_on(h, offset, now_ms)) {
@@ -185,7 +203,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
         if (offset == 0 || !h->reader.pass.has_read) {
             handle_hold_unstored(h, &creator->draft);
         }
-        pass_note_read(&h->reader.pass, (size_t)offset, *len);
+        note_read(h, offset, *len);
         return draft_bytes(&creator->draft);
     }
     if (!h->value) {
@@ -198,7 +216,7 @@ const char *handle_read(struct handle *h, off_t offset, int64_t now_ms, size_t *
     if (h->cached) {
         h->core->compat->note_cached_read(h, offset);
     } else {
-        pass_note_read(&h->reader.pass, (size_t)offset, h->value->len);
+        note_read(h, offset, h->value->len);
     }
     if (!h->is_text) {
         h->reader.seen = h->value->mzxid;

@@ -5,7 +5,7 @@
 /*
  * This module serves reads from an open file (a handle). Files use direct I/O, so every read(2)
  * reaches the daemon, which serves it from the version of the znode's value that the handle holds
- * (pass.h). On old kernels, reads can go through the page cache instead (compat/page_cache.h).
+ * (pass.h). With -o page_cache, reads can go through the page cache instead (compat/page_cache.h).
  * handle.h defines terms such as version, draft and pass.
  */
 #include <stdbool.h>

@@ -251,7 +251,9 @@ void memfile_end(struct inode_table *t, struct inode *inode, struct draft *rest)
 {
     list_for_each (l, &open_files_of(inode)->handles) {
         struct handle *h = list_entry(l, struct handle, link);
-        if (inode->memfile && !h->value && h->reader.pass.has_read && !h->reader.pass.is_over) {
+        const struct pass *pass = &h->reader.pass;
+        if (inode->memfile && !h->value && pass->has_read &&
+            (!pass->is_over || pass->has_met_end)) {
             handle_hold_unstored(h, &inode->memfile->draft);
         }
     }

@@ -18,11 +18,23 @@ bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t no
 
 bool pass_is_sequential(const struct pass *p, size_t offset)
 {
-    return offset > p->from && offset <= p->to;
+    return (offset > p->from && offset <= p->to) || pass_repeats_end(p, offset);
+}
+
+bool pass_repeats_end(const struct pass *p, size_t offset)
+{
+    return p->has_met_end && offset == p->to;
 }
 
 void pass_note_read(struct pass *p, size_t offset, size_t len)
 {
     p->has_read = true;
+    p->has_met_end = !p->is_over && offset == len && len > 0;
     p->is_over = offset >= len;
+}
+
+void pass_end(struct pass *p)
+{
+    p->is_over = true;
+    p->has_met_end = false;
 }

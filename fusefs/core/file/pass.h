@@ -17,7 +17,11 @@
  * The first pass begins at the open, so that a program can open a file, query its size and read it,
  * and see one version throughout. This holds only if the first read follows within PASS_OPEN_MS,
  * and if the reader cannot know about the change. A program that keeps a file open without reading
- * it therefore gets the latest version when it finally reads. This module does no I/O.
+ * it therefore gets the latest version when it finally reads.
+ *
+ * A buffered reader, or sendfile, can meet the end of the file in a call that still returns bytes.
+ * Its caller then asks again, and would get the tail of a longer version. The read that repeats the
+ * first EOF therefore still belongs to the pass. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -33,7 +37,8 @@ struct pass {
     bool is_outdated;  /* the reader may know that the file has changed since the open */
     size_t from;       /* `from` and `to` are the byte range of the last read */
     size_t to;
-    bool is_over; /* the last read has returned end of file */
+    bool is_over;     /* the last read has returned end of file */
+    bool has_met_end; /* the last read was the first to do so, exactly at the end */
 };
 
 /* Returns true if a read at this offset must be served from the version of the file that the reader
@@ -46,8 +51,12 @@ bool pass_keeps_size(const struct pass *p, size_t offset, size_t len, int64_t no
 /* Returns true if a read at this offset continues the previous read. The offset may lie within the
  * previous read's range, because a shell seeks back to the end of the line that it has consumed. */
 bool pass_is_sequential(const struct pass *p, size_t offset);
+/* Returns true if a read at this offset repeats the read that has first met the end of the file. */
+bool pass_repeats_end(const struct pass *p, size_t offset);
 
 /* Records a read at this offset from a version of the file that is len bytes long. */
 void pass_note_read(struct pass *p, size_t offset, size_t len);
+/* Ends the pass, so that not even a repeated EOF belongs to it. */
+void pass_end(struct pass *p);
 
 #endif

@@ -4,7 +4,7 @@
 
 /*
  * Keeps an outdated file size in the kernel from truncating or padding what programs read.
- * sendfile, splice, copy_file_range, memory mappings and AIO all stop at the size that the kernel
+ * sendfile, splice, memory mappings and AIO all stop at the size that the kernel
  * has cached, and an invalidation does not refresh that size. An open for reading therefore waits
  * until the size is safe.
  *

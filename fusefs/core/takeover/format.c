@@ -383,6 +383,7 @@ void format_file(struct record *r, struct handle *h)
     /* The uid and gid are each saved with 1 added, so that 0 is the invalid id -1, and not root. */
     h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
     h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
+    FIELD(h->reader.pass.has_met_end);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

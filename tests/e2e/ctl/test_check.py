@@ -68,8 +68,7 @@ def facts(mount):
 
 @pytest.fixture
 def mount_with(new_mount):
-    """Mounts with direct I/O, so that the kernel's version causes no finding."""
-    return lambda *options, **more: new_mount(options=["direct_io", *options], **more)
+    return lambda *options, **more: new_mount(options=list(options), **more)
 
 
 def test_open_acl_in_text_and_ignored(bench, ctl, mount_with):
@@ -86,7 +85,7 @@ def test_open_acl_in_text_and_ignored(bench, ctl, mount_with):
 
 def test_open_acl_that_is_a_decision(bench, mount_with):
     assert found(bench, mount_with(OPEN, name="open")) == found(bench, mount_with("ro", name="ro")) == {}
-    embedded = Mount(bench, None, "embedded", ["direct_io", "posix"], [f"--embedded={bench.path('data')}"]).start()
+    embedded = Mount(bench, None, "embedded", ["posix"], [f"--embedded={bench.path('data')}"]).start()
     assert found(bench, embedded) == {}
     embedded.close()
 
@@ -197,7 +196,7 @@ def test_one_server(bench, new_ensemble):
     ensemble = new_ensemble().start()
     first = ensemble.servers[0].hosts
     for hosts, options, names in (first, [], ["one-server"]), (first, ["no_follow_members"], []), (ensemble.hosts, [], []):
-        mount = Mount(bench, hosts, options=["ro", "direct_io", *options]).start()
+        mount = Mount(bench, hosts, options=["ro", *options]).start()
         assert list(found(bench, mount)) == names
         mount.close()
 
@@ -223,8 +222,7 @@ def test_request_timeout(bench, mount_with):
 
 @pytest.mark.old_kernel
 def test_read_mode(bench, new_mount):
-    is_old = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)
-    assert list(found(bench, new_mount(options=["ro"]))) == ["mixed-reads"] * is_old
+    assert found(bench, new_mount(options=["ro"])) == {}
     assert found(bench, new_mount("cached", options=["ro", "page_cache"])) == {}
 
 
@@ -306,7 +304,7 @@ def test_options_of_the_guide(bench, server, login, new_mount):
         script = "echo 1 | $ctl publish - conf --history history; sed -i s/1/2/ conf; flock conf $ctl lock job -- $ctl enqueue q conf"
         bench.sh(f"set -e; ctl={ZKFSCTL}; {script}", cwd=mount.path)
         result = check(bench, mount)
-        assert result["found"] == {} and result["not_checked"] == [] and "direct_io" in options
+        assert result["found"] == {} and result["not_checked"] == []
 
 
 def test_options_of_the_chart(bench, new_server, authority):
@@ -320,7 +318,7 @@ def test_options_of_the_chart(bench, new_server, authority):
     acl = json.loads(re.search(r"^  acl: (.*)", (REPO / "examples/kubernetes/chart/values-production.yaml").read_text(), re.M)[1])
     bench.run([ZKCLI, "-server", f"localhost:{port}", "-o", ",".join(login), "setAcl", "/", ",".join(acl)])
     options = ["allow_other", f"cache_dir={bench.path('cache')}", *login, *(f"acl={entry}" for entry in acl), "session_timeout=30"]
-    mount = Mount(bench, f"localhost:{port}", options=[*options, "direct_io"]).start()
+    mount = Mount(bench, f"localhost:{port}", options=options).start()
     (mount / "apps/web/instances").mkdir(parents=True)
     result = check(bench, mount)
     assert result["found"] == {} and result["not_checked"] == [] and "sampled 4 znodes" in result["scope"]
@@ -424,7 +422,7 @@ def test_login_that_leaves_the_host(bench, login, new_network, new_server):
     network = new_network(["server", "web"])
     server = new_server("zkserver", host=network["server"]).start()
     for host, options, is_reported in ("web", [login], True), ("web", [], False), ("server", [login], False):
-        mount = Mount(bench, server.hosts, options=["ro", "direct_io", *options], host=network[host]).start()
+        mount = Mount(bench, server.hosts, options=["ro", *options], host=network[host]).start()
         assert bool(strictly(bench, mount, "cleartext-login", prefix=network[host].prefix)) == is_reported
         mount.close()
 
@@ -434,7 +432,7 @@ def test_mount_with_tls(bench, login, new_server, authority):
     port = free_port()
     stores = authority.stores("ssl", authority.folder / "server.pem")
     new_server("zkserver", secureClientPort=port, **stores).start()
-    options = ["ro", "direct_io", login, "tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder / 'client.pem'}"]
+    options = ["ro", login, "tls", f"tls_ca={authority.pem}", f"tls_cert={authority.folder / 'client.pem'}"]
     mount = Mount(bench, f"localhost:{port},127.0.0.1:{port}", options=options).start()
     assert "expires within 2 days" in strictly(bench, mount, "expiring-certificate")
     assert facts(mount)["secret"] == options[-1]

@@ -7,7 +7,7 @@ from . import confine
 from .mounts import Mount
 
 SETTINGS = ("host", "pid-namespace", "user", "page_cache")
-IS_OLD_KERNEL = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)  # page_cache is the default there
+IS_OLD_KERNEL = tuple(map(int, os.uname().release.split(".")[:2])) < (6, 6)  # shared mappings need page_cache there
 
 
 class ConfinedMount(Mount):

@@ -388,7 +388,7 @@ POLLERS = [
 
 def wait_for_invalidations(mount, setting):
     """With page_cache, a read that overlaps an invalidation can repeat the old version: docs/dev/mount.md."""
-    if setting == "page_cache" or IS_OLD_KERNEL:
+    if setting == "page_cache":
         mount.sync()
 
 
@@ -647,7 +647,7 @@ def test_open_file_that_loses_its_name_has_its_last_version(new_mount, zk, end):
 def test_file_can_be_mapped_as_soon_as_it_has_changed(new_mount, zk):
     """Shared, for reading: by who is told of the change of another host, and by who has made one."""
     zk.create("/f", b"a" * 5000)
-    mount = new_mount()
+    mount = new_mount(options=["page_cache"] * IS_OLD_KERNEL)
 
     def read_shared(name):
         with open(mount / name, "rb") as file:

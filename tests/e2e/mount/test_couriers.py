@@ -100,7 +100,7 @@ def test_invalidations_and_events_need_no_thread_switch(new_mount, zk, change):
     names = [f"f{number}" for number in range(100)]
     for name in names:
         zk.create(f"/{name}", b"x")
-    mount = new_mount(options=["direct_io"])
+    mount = new_mount()
     watcher = mount.watch("", events=["delete", "modify"])
     with contextlib.ExitStack() as stack:
         for name in names:

@@ -52,6 +52,24 @@ def test_mapping_changes_in_place(mount, zk, mode, start):
         assert mapped[:] == start + b"new"
 
 
+@pytest.mark.parametrize("masked, seen", [("d/f", "new\n"), ("d", "")], ids=["file", "directory"])
+def test_remote_rename_removes_the_mask_of_a_file_but_not_of_its_directory(bench, mount, new_mount, zk, masked, seen):
+    there = new_mount("there")
+    zk.create("/d/f", b"old\n", makepath=True)
+    zk.create("/d/g", b"new\n")
+    mount.sync()
+    there.sync()
+    bench.path("empty/d").mkdir(parents=True)
+    bench.path("empty/d/f").touch()
+    script = f"mount --bind {bench.path('empty')}/{masked} {mount / masked}; ls {mount / 'd'}; echo masked; read -r _; cat {mount / 'd/f'}"
+    with subprocess.Popen(["unshare", "-m", "sh", "-ec", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as box:
+        assert "masked\n" in box.stdout
+        os.rename(there / "d/g", there / "d/f")
+        mount.sync()
+        assert mount.read("d/f") == b"new\n"
+        assert box.communicate("\n")[0] == seen
+
+
 def test_mapping_past_the_cut_raises_sigbus(bench, mount, zk, f):
     script = "import mmap; f = open('f'); m = mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, 1); print(m[0], flush=True); input(); m[8500]"
     argv = ["sh", "-c", 'ulimit -c 0; cd "$0"; exec "$@"', mount.path, sys.executable, "-IS", "-c", script]

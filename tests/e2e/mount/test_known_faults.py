@@ -239,19 +239,6 @@ def test_copy_to_a_new_name_raises_close_write_while_the_file_is_empty(bench, ne
     assert copy.wait() == 0
 
 
-@pytest.mark.parametrize("options, rest", [([], b"b" * 11808), (["replace=*"], b"a" * 31808)], ids=["fault", "remedy"])
-def test_sendfile_continues_in_a_version_that_another_host_has_renamed_over_the_file(bench, new_mount, zk, options, rest):
-    zk.create("/f", b"a" * 40000)
-    here, there = new_mount("here", options=["direct_io", *options]), new_mount("there")
-    with open(here / "f", "rb") as file, open(bench.path("sent"), "wb") as out:
-        offset = os.sendfile(out.fileno(), file.fileno(), 0, 8192)
-        bench.sh("head -c 20000 /dev/zero | tr '\\0' b >f.new; mv f.new f", cwd=there.path)
-        here.sync()
-        while count := os.sendfile(out.fileno(), file.fileno(), offset, 40000):
-            offset += count
-    assert bench.path("sent").read_bytes() == b"a" * 8192 + rest
-
-
 NGINX_WITH_A_CACHE = """
 daemon off; master_process off; pid nginx.pid; events {}
 http { access_log off; open_file_cache max=9; open_file_cache_valid 1h; server { listen unix:http.sock; root mnt; } }

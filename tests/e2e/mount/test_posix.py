@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from harness.bench import DROPPED_SAVE
+from harness.settings import IS_OLD_KERNEL
 
 PROJECT = Path(__file__).resolve().parents[3]
 PROGRAM = PROJECT / "tests/posix/calls.py"
@@ -24,7 +25,8 @@ def failures(result):
 def test_mount(bench, new_mount, options):
     bench.expect_log(DROPPED_SAVE)
     result = run(*(f"--{option}" for option in options), new_mount(options=options).path)
-    assert failures(result) == [] and result.returncode == 0, result.stderr
+    refused = ["FAIL | mmap | - | MAP_SHARED for reading | as POSIX | as POSIX | came: ENODEV"] * IS_OLD_KERNEL
+    assert failures(result) == refused and result.returncode == len(refused), result.stderr
 
 
 def test_checks_are_right_on_a_local_file_system(bench):

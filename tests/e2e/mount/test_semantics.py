@@ -197,15 +197,14 @@ def test_lock_of_another_process_does_not_end_a_pass(bench, mount, zk):
 @pytest.mark.parametrize("where", ["host", "pid-namespace", "user"])
 @pytest.mark.settings("host")
 @pytest.mark.usefixtures("setting")  # all three cases are to run on the old kernel
-def test_page_cache_is_the_default_only_where_needed_and_safe(bench, server, zk, where):
+def test_direct_io_is_the_default_on_every_kernel(bench, server, zk, where):
     zk.create("/f", b"value")
     with contextlib.closing(mount_in(where, bench, server.hosts, "mnt").start()) as mount, open(mount / "f", "rb") as file:
         wait_for("the read mode is logged", lambda: "read mode" in mount.process.log())
-        sees_callers = "cannot inspect all callers" not in mount.process.log()
-        assert where == "host" or not sees_callers
-        assert ("using page_cache" in mount.process.log()) == (IS_OLD_KERNEL and sees_callers)
+        assert where == "host" or "cannot inspect all callers" in mount.process.log()
+        assert "read mode: direct I/O" in mount.process.log()
         shared = (file.fileno(), 0, mmap.MAP_SHARED, mmap.PROT_READ)
-        if IS_OLD_KERNEL and not sees_callers:
+        if IS_OLD_KERNEL:
             fails_with(errno.ENODEV, mmap.mmap, *shared)
         else:
             with mmap.mmap(*shared) as mapped:

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ways to lose data that a mount shares with NFS or a local disk. Each test asserts the loss of which the manual warns."""
+import errno
+import os
+
 import pytest
 
 from harness.bench import DISCARDED_APPEND, DROPPED_SAVE, QUOTA_LINE, ZKCLI
@@ -62,3 +65,28 @@ def test_mv_between_two_mounts_deletes_the_only_copy(bench, new_mount, zk):
     zk.create("/f", b"value")
     bench.run(["mv", new_mount("one") / "f", new_mount("two") / "f"], check=False)
     wait_for("the znode is gone", lambda: not zk.exists("/f"))
+
+
+def sends_pages(mount):
+    """Whether this kernel's sendfile uses the page cache despite direct I/O, by the manual's test."""
+    with open(mount / ".zk/stat", "rb") as file, open(os.memfd_create("out"), "wb") as out:
+        try:
+            os.sendfile(out.fileno(), file.fileno(), 0, 100)
+        except OSError as error:
+            assert error.errno == errno.EINVAL
+            return True
+    return False
+
+
+@pytest.mark.parametrize("options", [[], ["replace=*"]], ids=["limit", "remedy"])
+def test_sendfile_of_an_affected_kernel_continues_in_a_new_version(bench, new_mount, zk, options):
+    zk.create("/f", b"a" * 40000)
+    here, there = new_mount("here", options=options), new_mount("there")
+    with open(here / "f", "rb") as file, open(bench.path("sent"), "wb") as out:
+        offset = os.sendfile(out.fileno(), file.fileno(), 0, 8192)
+        bench.sh("head -c 20000 /dev/zero | tr '\\0' b >f.new; mv f.new f", cwd=there.path)
+        here.sync()
+        while count := os.sendfile(out.fileno(), file.fileno(), offset, 40000):
+            offset += count
+    rest = b"b" * 11808 if sends_pages(here) and not options else b"a" * 31808
+    assert bench.path("sent").read_bytes() == b"a" * 8192 + rest

@@ -24,24 +24,14 @@ def send(path, flags=os.O_RDONLY):
         os.close(out)
 
 
-def copy_range(path, flags):
-    fd, out = os.open(path, flags), os.open(path.with_name("copy"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
-    while os.copy_file_range(fd, out, 1 << 20):
-        pass
-    os.close(fd)
-    os.close(out)
-    return path.with_name("copy").read_bytes()
-
-
 @pytest.mark.parametrize("flags", [os.O_RDONLY, os.O_RDWR])
-@pytest.mark.parametrize("read", [send, copy_range])
-def test_open_after_a_change_gets_the_whole_value(mount, zk, read, flags):
+def test_open_after_a_change_gets_the_whole_value(mount, zk, flags):
     zk.create("/f", b"")
     for number, size in enumerate([1, 8, 23, 5000, 9000, 4096, 7, 0, 70000]):
         value = bytes([ord("a") + number]) * size
         zk.set("/f", value)
         mount.sync()
-        assert read(mount / "f", flags) == value
+        assert send(mount / "f", flags) == value
 
 
 def test_data_of_a_directory_is_sent_whole(mount, zk):

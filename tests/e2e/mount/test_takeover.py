@@ -16,13 +16,13 @@ import pytest
 
 from harness import rawzk
 from harness.bench import BROKEN_LINE, DROPPED_SAVE, ZKFS
+from harness.ctl import ZKFSCTL
 from harness.large_tree import create_all
 from harness.latency import Relay
 from harness.mounts import Mount, forget_everything
 from harness.ports import free_port
 from harness.sasl import DIGEST, kazoo, section, server_of
 from harness.servers import NEVER_MS
-from harness.settings import IS_OLD_KERNEL
 from harness.takeover import HOW, PATIENT, is_locked, prepare_successor, replace
 from harness.waiting import NO_ZNODE, TIMEOUT, wait_for
 
@@ -389,6 +389,25 @@ def test_a_daemon_that_has_saved_no_settings_keeps_serving(bench, mount, zk):
     assert mount.process.is_running() and zk.get("/f")[0] == b"before, after"
 
 
+def test_inherited_page_cache_is_reported_until_it_is_requested(bench, new_mount):
+    """The state is made to look like that of a daemon which has chosen the page cache by itself."""
+
+    def is_reported():
+        return "mixed-reads" in bench.run([ZKFSCTL, "check", mount.path], check=False).stdout
+
+    mount = new_mount(options=[*PATIENT, "page_cache"])
+    with open(state_of(mount), "r+b") as state:
+        state.seek(state.read(4096).index(b"rw,page_cache"))
+        state.write(b"rw\0")
+    mount.options = list(PATIENT)
+    replace(mount, "reload")
+    wait_for("the read mode is logged", lambda: "read mode: page_cache, inherited" in mount.process.log())
+    assert is_reported()
+    mount.options = [*PATIENT, "page_cache"]
+    replace(mount, "reload")
+    assert not is_reported()
+
+
 def test_a_successor_that_cannot_continue_leaves_the_daemon_serving(bench, mount, server):
     def refusal(hosts, options):
         done = bench.run([ZKFS, hosts, mount.path, "-o", options], check=False)
@@ -460,9 +479,7 @@ def test_the_guard_exits_when_a_mount_without_a_daemon_is_removed(bench, mount):
 
 # ---- under load ----------------------------------------------------------------------------------
 
-# How often the file app/config repeats its version of 8 bytes. With page_cache, the default of an old kernel, a read of
-# two pages may mix two versions (docs/mount/corner-cases.md, "The page cache"), so there the file fits into one page.
-COPIES = 500 if IS_OLD_KERNEL else 1000
+COPIES = 1000  # how often the file app/config repeats its version of 8 bytes
 
 
 class Load:

@@ -244,6 +244,15 @@ def test_posix_stays_on_a_mount_for_all_users_and_the_order_of_options_is_free(n
     take_over(mount, *PATIENT, "noatime", "nosuid", "exec", "noexec", "allow_other", "posix")
 
 
+def test_direct_io_can_be_dropped_but_not_added(new_mount):
+    assert "cannot change to rw,direct_io" in refusal(new_mount("plain", options=PATIENT), "direct_io")
+    mount = new_mount(options=[*PATIENT, "direct_io"])
+    assert "cannot change to rw,page_cache" in refusal(mount, "page_cache")
+    take_over(mount, *PATIENT)
+    wait_for("the read mode is kept", lambda: "direct I/O without shared mappings" in mount.process.log())
+    take_over(mount, *PATIENT, "direct_io")
+
+
 def test_the_mount_may_be_in_path(mount, zk):
     zk.create("/bin/tool", b"1", makepath=True)
     mount.env = {"PATH": f"{mount.path}/bin:{os.environ['PATH']}"}

@@ -129,7 +129,7 @@ def test_earlier_o_trunc_does_not_erase_what_another_open_has_stored(bench, moun
 @pytest.mark.parametrize("claim", ["mkdir", "O_EXCL"])
 def test_exclusive_create_does_not_end_a_sequential_pass(new_mount, zk, claim):
     """tar creates each member between two reads of its archive."""
-    mount = new_mount(options=["direct_io"])
+    mount = new_mount()
     zk.create("/f", b"head-old")
     with open(mount / "f", "rb", buffering=0) as file:
         assert file.read(5) == b"head-"

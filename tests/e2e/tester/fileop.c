@@ -167,12 +167,22 @@ static int print_file(const struct way *way, const char *path)
     return 0;
 }
 
-/* The kernel copies only within one file system, so the target is a file beside the source. */
+/* The kernel copies only within one file system, so the target is a file beside the source. A mount
+ * refuses the call, and the copy then continues as that of cp does. */
 static int copy_range(const char *from, const char *to)
 {
     int source = (int)must(open(from, O_RDONLY), from);
     int target = (int)must(open(to, O_WRONLY | O_CREAT | O_TRUNC, 0644), to);
-    while (must(copy_file_range(source, NULL, target, NULL, CHUNK, 0), "copy_file_range") > 0) {
+    long count = 0;
+    while ((count = copy_file_range(source, NULL, target, NULL, CHUNK, 0)) > 0) {
+    }
+    if (count < 0 && errno != EINVAL) {
+        err(1, "copy_file_range");
+    }
+    while (count != 0 && (count = must(read(source, chunk, CHUNK), "read")) > 0) {
+        if (must(write(target, chunk, count), "write") != count) {
+            errx(1, "short write");
+        }
     }
     return (int)must(close(target), "close");
 }

@@ -122,7 +122,7 @@ EXCUSES = [
     Excuse(
         "no-shared-mapping-with-direct_io",
         "mount/corner-cases.md",
-        "| `-o direct_io` | before Linux 6.6, in all other cases | fail with ENODEV |",
+        "| `-o direct_io` | fail with ENODEV |",
         lambda f: is_refused_mapping(f, "direct_io"),
     ),
     Excuse(
@@ -141,7 +141,7 @@ EXCUSES = [
     Excuse(
         "page_cache-pages-of-an-emptied-file",
         "mount/corner-cases.md",
-        "`copy_file_range` can keep returning the earlier version until the program next calls `read`",
+        "`sendfile` can keep returning the earlier version until the program next calls `read`",
         reads_pages_of_an_emptied_file,
     ),
     Excuse(

@@ -135,6 +135,23 @@ def test_open_files_survive_a_takeover_from_a_released_daemon(new_mount, zk, rel
     wait_for("the ephemerals end", lambda: not {"web", "member"} & set(zk.get_children("/app")))
 
 
+@pytest.mark.parametrize("options", [[], ["direct_io"]], ids=["plain", "direct_io"])
+def test_reader_at_the_end_survives_an_upgrade_and_a_downgrade(new_mount, zk, released, options):
+    """The upgrade also drops direct_io, and the downgrade restores it."""
+    zk.create("/f", b"old")
+    mount = new_mount(program=released, options=PATIENT + options)
+    with open(mount / "f", "rb", buffering=0) as file:
+        assert file.read(9) == b"old"
+        mount.options = list(PATIENT)
+        upgrade(mount, "reload")
+        assert file.read(9) == b""
+        mount.program, mount.options = released, PATIENT + options
+        replace(mount, "reload")
+        zk.set("/f", b"old and more")
+        mount.sync()
+        assert file.read(9) == b" and more"
+
+
 @pytest.mark.parametrize("lock_dir", [[], ["lock_dir=/locks"]], ids=["beside", "lock_dir"])
 def test_a_released_daemon_serves_on_if_the_new_options_are_unfit(bench, new_mount, zk, released, lock_dir):
     def run(*options):

@@ -446,6 +446,41 @@ static void test_direct_reader_changes_version_only_where_it_starts_over(void **
     handle_release(h);
 }
 
+/* Reads "abc" to its end, as a direct reader or writer. */
+static struct handle *open_at_end(int flags)
+{
+    struct handle *h = open_writer(flags);
+    assert_reads(h, 3, "abc");
+    h->reader.pass.from = h->reader.pass.to = 3;
+    return h;
+}
+
+static void test_only_a_reader_meets_the_end_twice(void **state)
+{
+    (void)state;
+    struct handle *reader = open_at_end(O_RDONLY);
+    struct handle *writer = open_at_end(O_RDWR);
+    change("longer", 2, NOW_MS);
+    assert_reads(writer, 3, "longer");
+    assert_reads(reader, 3, "abc");
+    assert_reads(reader, 3, "longer");
+    handle_release(reader);
+    handle_release(writer);
+}
+
+static void test_reader_at_the_end_fetches_what_may_be_an_append(void **state)
+{
+    (void)state;
+    struct handle *h = open_at_end(O_RDONLY);
+    change("longer", 2, NOW_MS);
+    assert_false(handle_moves_on(h, 3, LATE_MS));
+    cache_drop_value(&core->cache, file);
+    assert_true(handle_moves_on(h, 3, LATE_MS));
+    change("abc and more", 3, NOW_MS);
+    assert_reads(h, 3, "abc and more");
+    handle_release(h);
+}
+
 static void test_write_changes_nothing_but_the_buffer(void **state)
 {
     (void)state;
@@ -572,6 +607,8 @@ int main(void)
         TEST(test_asker_is_who_has_opened_the_file_last),
         TEST(test_cached_reader_goes_on_in_a_value_that_continues_its_own),
         TEST(test_direct_reader_changes_version_only_where_it_starts_over),
+        TEST(test_only_a_reader_meets_the_end_twice),
+        TEST(test_reader_at_the_end_fetches_what_may_be_an_append),
         TEST(test_write_changes_nothing_but_the_buffer),
         TEST(test_write_past_the_end_leaves_zeros),
         TEST(test_truncation_replaces_unless_the_old_value_was_read),

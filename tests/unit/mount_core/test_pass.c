@@ -68,11 +68,37 @@ static void test_reads_begin_and_end_a_pass(void **state)
     assert_true(p.is_over); /* there was nothing */
 }
 
+static void test_only_the_first_end_is_repeated(void **state)
+{
+    (void)state;
+    struct pass p = { .has_read = true, .to = LEN };
+    assert_false(pass_repeats_end(&p, LEN));
+    pass_note_read(&p, LEN, LEN);
+    assert_true(pass_repeats_end(&p, LEN));
+    assert_false(pass_repeats_end(&p, LEN - 1));
+    assert_false(pass_repeats_end(&p, LEN + 1));
+    struct pass ended = p;
+    pass_end(&ended);
+    assert_false(pass_repeats_end(&ended, LEN));
+    pass_note_read(&p, LEN, LEN);
+    assert_false(pass_repeats_end(&p, LEN));
+}
+
+static void test_end_of_an_empty_file_is_not_repeated(void **state)
+{
+    (void)state;
+    struct pass p = { 0 };
+    pass_note_read(&p, 0, 0);
+    assert_false(pass_repeats_end(&p, 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_pass_sees_one_version),
         cmocka_unit_test(test_reads_begin_and_end_a_pass),
+        cmocka_unit_test(test_only_the_first_end_is_repeated),
+        cmocka_unit_test(test_end_of_an_empty_file_is_not_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

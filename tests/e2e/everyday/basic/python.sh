@@ -31,8 +31,6 @@ for folder, folders, files in sorted(os.walk(".")):
 print(sorted((e.name, e.is_dir(), e.stat().st_size * e.is_file()) for e in os.scandir("etc")))
 with open("etc/app.json", "rb") as source, open("etc/sent", "wb") as target:
     os.sendfile(target.fileno(), source.fileno(), 0, 99)
-with open("logs/log", "rb") as source, open("etc/range", "wb") as target:
-    os.copy_file_range(source.fileno(), target.fileno(), 500)
 with tempfile.TemporaryDirectory(dir="a") as folder:
     pathlib.Path(folder, "x").write_text("x")
 pathlib.Path("p/q/r").mkdir(parents=True)
