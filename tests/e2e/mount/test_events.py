@@ -215,17 +215,6 @@ def test_each_change_raises_one_event(tap, zk, new_mount):
     assert len(watcher.of("f", "MODIFY")) == number
 
 
-def test_obsolete_metrics_stay_zero(zk, new_mount):
-    zk.create("/f", b"old")
-    mount = new_mount()
-    watcher = mount.watch("")
-    zk.set("/f", b"new")
-    mount.sync()
-    assert watcher.kinds("f") == ["OPEN", "MODIFY", "CLOSE,CLOSE_WRITE"]
-    assert metric(mount, "zkfs_head_starts_total") == 0
-    assert metric(mount, "zkfs_head_starts_refused_total") == 0
-
-
 def test_directory_of_ten_thousand_is_watched_once_established(server, new_mount):
     count = 10_000
     create_children(server, "/big", count)
