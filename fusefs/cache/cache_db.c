@@ -57,7 +57,8 @@ struct meta {
     char *hosts; /* owned */
     char *paths; /* owned */
     uint8_t salt[OWNER_SALT_BYTES];
-    /* A hash of the mount's logins, including their passwords (OWNER_BY_CREDENTIALS). */
+    /* Zeros, or in a file without `names`, a hash of the logins with their passwords
+     * (OWNER_BY_CREDENTIALS). */
     uint8_t identity[OWNER_HASH_BYTES];
     /* A hash of the mount's login names (OWNER_BY_NAMES), or zeros if the database file has no such
      * hash. */
@@ -482,7 +483,7 @@ static bool create(struct cache_db *db)
     return is_created;
 }
 
-/* Sets the hosts, paths and identity hashes in db->meta to this mount's values. */
+/* Sets the hosts, paths and identity hash in db->meta to this mount's values. */
 static void claim(struct cache_db *db)
 {
     struct meta *meta = &db->meta;
@@ -492,7 +493,7 @@ static void claim(struct cache_db *db)
     meta->paths = xstrdup(db->setup.paths);
     bool has_salt = getrandom(meta->salt, sizeof(meta->salt), 0) == sizeof(meta->salt);
     zk_assert(has_salt);
-    owner_hash_identity(db->setup.security, OWNER_BY_CREDENTIALS, meta->salt, meta->identity);
+    memset(meta->identity, 0, sizeof(meta->identity));
     owner_hash_identity(db->setup.security, OWNER_BY_NAMES, meta->salt, meta->names);
     db->is_claimed = true;
 }

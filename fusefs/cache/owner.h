@@ -18,8 +18,8 @@ bool owner_is_same_ensemble(const char *a, const char *b);
 enum owner_proof {
     /* Hashes the set of schemes and user names, so a password change keeps the identity. */
     OWNER_BY_NAMES,
-    /* Hashes the logins with their passwords, in the order of the credentials file. Releases before
-     * 0.2.0 support only this hash. */
+    /* Hashes the logins with their passwords, in the order of the credentials file. A stored cache
+     * may have only this hash. It is never written, because it helps to guess the passwords. */
     OWNER_BY_CREDENTIALS,
 };
 

@@ -120,6 +120,17 @@ static void run_sql(const char *text)
     sqlite3_close(sql);
 }
 
+/* The header ends in the two hashes of the identity, each after a length of four bytes. */
+static void test_no_hash_of_the_passwords_is_written(void **state)
+{
+    (void)state;
+    store_first();
+    run_sql("DELETE FROM meta WHERE substr(body, -68, 32) != zeroblob(32)");
+    struct cache_db *db = open_for(HOSTS, NULL);
+    assert_values(db, "first");
+    cache_db_close(db);
+}
+
 static void test_unusable_copies(void **state)
 {
     (void)state;
@@ -226,6 +237,8 @@ static void test_crash_in_the_first_commit_leaves_no_copy(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_no_hash_of_the_passwords_is_written, make_dir,
+                                        remove_dir),
         cmocka_unit_test_setup_teardown(test_unusable_copies, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(test_damage_is_detected_or_harmless, make_dir, remove_dir),
         cmocka_unit_test_setup_teardown(test_commit_is_atomic, make_dir, remove_dir),
