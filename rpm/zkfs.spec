@@ -65,8 +65,7 @@ if [ "$1" = 1 ] && [ -f $manifest ]; then
     done
     sed -i '\|^/usr/local/|!d' $manifest
 fi
-# The package replaces a tarball with the prefix /usr, whose uninstaller must then remove nothing. Without a manifest, make uninstall
-# would remove a fixed list of files.
+# The package replaces a tarball with the prefix /usr, whose uninstaller must then remove nothing.
 [ ! -f /usr/lib/zkfs/manifest ] || : >/usr/lib/zkfs/manifest
 # These paths are links in the package. A directory remains there if the administrator had added a file to a tarball's manual.
 for manual in /usr/share/doc/zkserver /usr/share/doc/zkcli; do
