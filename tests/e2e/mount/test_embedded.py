@@ -57,13 +57,14 @@ def test_data_below_the_mount_point_are_refused(bench, option):
     assert os.listdir(point) == []
 
 
-def test_existing_data_below_the_mount_point_get_a_warning(bench, embedded):
+def test_existing_data_below_the_mount_point_are_refused_and_kept(bench, embedded):
     embedded.start().write("f", b"kept")
     embedded.unmount()
     bench.path("state").rename(embedded / "state")
-    embedded.arguments = ["--embedded=mnt/state"]
+    done = bench.run([ZKFS, f"--embedded={embedded / 'state'}", embedded.path], check=False)
+    assert done.returncode == 1 and "must be outside the mount point" in done.stderr
+    (embedded / "state").rename(bench.path("state"))
     assert embedded.start().read("f") == b"kept"
-    assert "move that directory outside the mount point" in embedded.process.log()
 
 
 def test_paths_that_work_are_accepted(bench):
