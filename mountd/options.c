@@ -13,9 +13,9 @@
 #include "common/log.h"
 #include "common/spelling.h"
 #include "common/xalloc.h"
-#include "fusefs/options/option_table.h"
+#include "fusefs/options/option_rows.h"
 
-enum { TIME_MS_MAX = 24 * 3600 * 1000, POSITIONAL_MAX = 2 };
+enum { POSITIONAL_MAX = 2 };
 
 /* Defaults of mount_timeout. With keep_trying it is just long enough for a healthy ensemble, so that a wrong chroot or identity
  * is still reported to the caller. */
@@ -23,30 +23,6 @@ enum { MOUNT_TIMEOUT_UNSET = -1, MOUNT_TIMEOUT_MS = 30000, MOUNT_TIMEOUT_NOFAIL_
 enum { MOUNT_TIMEOUT_CACHE_MS = 5000 };
 
 #define AT(field) offsetof(struct mountd_options, field)
-#define FLAG(templ, field, help)                                                                   \
-    {                                                                                              \
-        templ, OPTION_FLAG, AT(field), 1, 0, NULL, NULL, help, OPTION_NO_PATH                      \
-    }
-#define UNFLAG(templ, field)                                                                       \
-    {                                                                                              \
-        templ, OPTION_FLAG, AT(field), 0, 0, NULL, NULL, NULL, OPTION_NO_PATH                      \
-    }
-#define VALUE(templ, type, field, max, arg, help)                                                  \
-    {                                                                                              \
-        templ, type, AT(field), 0, max, NULL, arg, help, OPTION_NO_PATH                            \
-    }
-#define PATH(templ, field, outside, arg, help)                                                     \
-    {                                                                                              \
-        templ, OPTION_STRING, AT(field), 0, 0, NULL, arg, help, OPTION_PATH_OUTSIDE_##outside      \
-    }
-#define IGNORED(templ)                                                                             \
-    {                                                                                              \
-        templ, OPTION_IGNORE, 0, 0, 0, NULL, NULL, NULL, OPTION_NO_PATH                            \
-    }
-#define END                                                                                        \
-    {                                                                                              \
-        NULL, OPTION_IGNORE, 0, 0, 0, NULL, NULL, NULL, OPTION_NO_PATH                             \
-    }
 
 /* clang-format off */
 static const struct option_row command_rows[] = {
@@ -56,24 +32,24 @@ static const struct option_row command_rows[] = {
     FLAG("-f", foreground, "stay in the foreground, log to stderr"),
     FLAG("-d", fs.debug, "log each request; implies -f"),
     FLAG("--embedded", is_embedded, NULL),
-    VALUE("--embedded=", OPTION_STRING, embedded_dir, 0, "DIR",
+    VALUE("--embedded=", OPTION_STRING, embedded_dir, 0, 0, "DIR",
           "start a private server with its data in DIR; without\n"
           "=DIR in $XDG_STATE_HOME/zkfs or ~/.local/state/zkfs"),
-    END,
+    { .templ = NULL },
 };
 
 static const struct option_row o_rows[] = {
     OPTION_HEADING("Starting and ending"),
-    VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, TIME_MS_MAX, "SECONDS",
+    VALUE("mount_timeout=", OPTION_TIME, mount_timeout_ms, 0, TIME_MS_MAX, "SECONDS",
           "how long to wait for the ensemble; 0: not at all\n(30; with cache_dir 5; with keep_trying 1)"),
     FLAG("keep_trying", nofail, "mount even if no server answers, and keep trying;\nfail turns it off"),
     FLAG("nofail", nofail, "as keep_trying; in fstab, write both"),
-    UNFLAG("fail", nofail),
+    UNFLAG("fail", nofail, NULL),
     FLAG("auto_unmount", auto_unmount, "unmount when the daemon is killed (on for an\nautomount); no_auto_unmount turns it off"),
-    UNFLAG("no_auto_unmount", auto_unmount),
+    UNFLAG("no_auto_unmount", auto_unmount, NULL),
     FLAG("auto_unmount", has_auto_unmount, NULL), FLAG("no_auto_unmount", has_auto_unmount, NULL),
     FLAG("takeover", takeover, "replace the running daemon of MOUNTPOINT"),
-    VALUE("takeover_timeout=", OPTION_TIME, takeover_timeout_ms, TIME_MS_MAX, "SECONDS",
+    VALUE("takeover_timeout=", OPTION_TIME, takeover_timeout_ms, 0, TIME_MS_MAX, "SECONDS",
           "how long calls wait for a new daemon (15)"),
     FLAG("remount", is_remount, NULL),
     /* The kernel shows them in the mount table, from which mount(8) takes the options of a remount. */
@@ -82,9 +58,9 @@ static const struct option_row o_rows[] = {
     OPTION_HEADING("The private server"),
     FLAG("embedded", is_embedded, NULL),
     PATH("embedded=", embedded_dir, IN_TAKEOVER, "DIR", "as --embedded, for fstab"),
-    VALUE("embedded_port=", OPTION_INT, ports.client, UINT16_MAX, "PORT",
+    VALUE("embedded_port=", OPTION_INT, ports.client, 0, UINT16_MAX, "PORT",
           "client port of the private server, or the next\nfree one (0: the last one, or any)"),
-    VALUE("embedded_admin_port=", OPTION_INT, ports.admin, UINT16_MAX, "PORT",
+    VALUE("embedded_admin_port=", OPTION_INT, ports.admin, 0, UINT16_MAX, "PORT",
           "port of its status page, or the next free one\n(0: none)"),
 
     /* The first of the file system's own rows, debug, continues this group. */
@@ -93,7 +69,7 @@ static const struct option_row o_rows[] = {
     PATH("log_file=", log_file, IN_BACKGROUND, "FILE", "log to FILE (the journal or syslog)"),
     { "log_level=", OPTION_CHOICE, AT(log_level), 0, 0, "error|warn|info|debug|trace",
       "LEVEL", "error, warn, info, debug or trace (info)", OPTION_NO_PATH },
-    END,
+    { .templ = NULL },
 };
 /* clang-format on */
 
