@@ -68,7 +68,7 @@ def test_uninstall_leaves_what_was_there_before(bench):
     assert "ExecStart=/usr/local/bin/zkfs " in (root / "usr/local/lib/systemd/system/zkfs@.service").read_text()
     bench.path("conf").write_text("ZKFS_OPTS=ro\n")
     checked = bench.run([root / "usr/local/libexec/zkfs/zkfs-unit", "check", "mnt", "conf"], check=False)
-    assert checked.stderr.startswith("conf:1: expected"), "the installed script knows the mount options"
+    assert checked.stderr.startswith("conf:1: expected")
     assert installed["etc/zkfs"] == "drwxr-xr-x"
     assert os.readlink(root / "sbin/mount.zkfs") == "/usr/local/bin/zkfs"
     for program in ("zkserver", "zkfs", "zkcli"):

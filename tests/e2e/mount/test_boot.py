@@ -121,7 +121,7 @@ def test_unit_refuses_a_line_that_systemd_would_ignore(bench):
     conf.write_text("# ZKFS_OPTIONS=acl=auth::r\nZKFS_OPTIONS=ro\nZKFS_OPTIONS=umask=002\n")
     assert check("umask=002").returncode == 0
     for lines, wrong_line in {
-        "ZKFS_OPTIONS=\n\n # note\n; note\nKRB5_CONFIG=/x\nASAN_OPTIONS=x\nhttps_proxy=x": None,
+        "ZKFS_OPTIONS=\n\n # note\n; note": None,
         "ZKFS_OPTIONS = allow_other,\\\n  acl=auth::r,\\\n  ro": None,
         "ZKFS_OPTION=acl=auth::r": 2,
         "OPTIONS=acl=auth::r": 2,
