@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/security.h"
+#include "common/number.h"
 #include "common/proto/acl_reader.h"
 #include "common/redact.h"
 #include "common/xalloc.h"
@@ -14,9 +15,10 @@
 /* Takes a decimal number of at most max from *text. */
 static bool take_number(const char **text, long max)
 {
-    const char *start = *text;
-    *text += strspn(start, "0123456789");
-    return *text > start && strtol(start, NULL, 10) <= max;
+    int64_t number;
+    size_t len = strspn(*text, "0123456789");
+    *text += len;
+    return number_parse_digits(*text - len, len, 10, max, &number);
 }
 
 /* Servers accept leading zeros in IPv4 addresses, which inet_pton does not. */

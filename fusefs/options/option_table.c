@@ -12,6 +12,7 @@
 #include "client/auth_file.h"
 #include "common/assert.h"
 #include "common/buf.h"
+#include "common/number.h"
 #include "common/redact.h"
 #include "common/spelling.h"
 #include "common/xalloc.h"
@@ -68,14 +69,8 @@ static int choice_parse(const struct option_row *row, const char *value, int *fi
 
 static int int_parse(const struct option_row *row, const char *value, int base, int *field)
 {
-    /* strtoll would take leading blanks and signs; no option wants them. */
-    if (*value < '0' || *value > '9') {
-        return -EINVAL;
-    }
-    char *end;
-    errno = 0;
-    long long n = strtoll(value, &end, base);
-    if (*end != '\0' || errno != 0 || n < row->min || n > row->max) {
+    int64_t n;
+    if (!number_parse_digits(value, strlen(value), base, row->max, &n) || n < row->min) {
         return -EINVAL;
     }
     *field = (int)n;

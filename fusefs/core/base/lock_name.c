@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/buf.h"
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 
@@ -56,11 +57,9 @@ static bool parse_number(const char *s, int32_t *out)
 {
     const char *digits = *s == '-' ? s + 1 : s;
     size_t len = strlen(s);
-    if (len < NUMBER_LEN || strspn(digits, "0123456789") != strlen(digits)) {
-        return false;
-    }
-    long long number = strtoll(s, NULL, 10);
-    if (len > NUMBER_LEN + 1 || number < INT32_MIN || number > INT32_MAX) {
+    int64_t number;
+    if (len < NUMBER_LEN || len > NUMBER_LEN + 1 || *digits < '0' || *digits > '9' ||
+        !number_parse(s, 10, INT32_MIN, INT32_MAX, &number)) {
         return false;
     }
     *out = (int32_t)number;

@@ -9,6 +9,7 @@
 #include "client/base/acl_text.h"
 #include "common/buf.h"
 #include "common/byte_order_mark.h"
+#include "common/number.h"
 #include "common/proto/acl_reader.h"
 #include "common/try_alloc.h"
 #include "fusefs/core/base/name.h"
@@ -85,16 +86,8 @@ static struct span take_word(struct parser *p)
  * invalid digit, or if the number exceeds max. */
 static int64_t parse_number(struct span s, int base, int64_t max)
 {
-    static const char digits[] = "0123456789abcdef";
-    int64_t value = span_len(s) > 0 ? 0 : -1;
-    for (; s.at < s.end; s.at++) {
-        const char *digit = memchr(digits, *s.at, (size_t)base);
-        if (!digit || value > (max - (digit - digits)) / base) {
-            return -1;
-        }
-        value = value * base + (digit - digits);
-    }
-    return value;
+    int64_t value;
+    return number_parse_digits(s.at, span_len(s), base, max, &value) ? value : -1;
 }
 
 /* Parses the word as a number and returns the number. If the word is not a valid number, records a

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/list.h"
+#include "common/number.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 #include "fusefs/core/control/control_service.h"
@@ -93,13 +94,9 @@ struct inode *control_get_dir(struct core *core, struct inode *dir)
 int64_t control_ttl_ms(const char *name)
 {
     int64_t seconds = 0;
-    for (const char *p = name; *p; p++) {
-        if (*p < '0' || *p > '9' || *name == '0' || seconds > TTL_MS_MAX / 1000) {
-            return 0;
-        }
-        seconds = seconds * 10 + (*p - '0');
-    }
-    return seconds <= TTL_MS_MAX / 1000 ? seconds * 1000 : 0;
+    bool is_valid =
+        *name != '0' && number_parse_digits(name, strlen(name), 10, TTL_MS_MAX / 1000, &seconds);
+    return is_valid ? seconds * 1000 : 0;
 }
 
 struct inode *control_get_file(struct core *core, struct inode *control_dir, const char *name)
