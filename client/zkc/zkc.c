@@ -183,6 +183,7 @@ void zkc_get_state(struct zkc *z, struct zkc_state *out)
     out->timeout_ms = z->timeout_ms;
     out->lost_ms = z->lost_ms;
     out->heard_zxid = z->trees.heard_zxid;
+    out->quota_changes = z->quota_changes;
 }
 
 bool zkc_is_auth_refused(struct zkc *z)

@@ -114,6 +114,7 @@ struct zkc {
     int64_t asked_ms;              /* by lock: monotonic, of the last call or ping that was sent */
     int64_t answered_ms;           /* by lock: monotonic, of the last answer to a call */
     _Atomic int64_t lease_ms;      /* changed by lock: monotonic, when leases last rose from 0 */
+    atomic_uint quota_changes;     /* see zkc_quotas.h */
     atomic_uint leases;            /* calls with is_lease that have not been freed */
     uint64_t expiries;             /* by lock */
     struct list parked;            /* by lock: calls not handed over yet */

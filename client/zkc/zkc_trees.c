@@ -12,6 +12,7 @@
 #include "client/zkc/zkc_call.h"
 #include "client/reply_headers.h"
 #include "client/libzookeeper/transport.h"
+#include "client/zkc/zkc_quotas.h"
 
 /* The opcodes of the requests that this module encodes itself, and the addWatch mode for a
  * recursive watch. */
@@ -438,6 +439,7 @@ static void on_request_done(void *arg, const struct zkc_result *answer)
 static void submit(struct zkc *z, int type, const char *path, struct buf *take_requests,
                    zkc_done_fn done, void *arg)
 {
+    zkc_quotas_note_unwatch(z, path);
     struct tree_request *e = xcalloc(1, sizeof(*e));
     *e = (struct tree_request){ z,
                                 atomic_load(&z->trees.refusals),

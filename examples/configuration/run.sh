@@ -13,7 +13,7 @@ mount_as admin -o posix
 mkdir "$dir/admin/configuration"
 conf=$dir/admin/configuration/nginx.conf
 history=$dir/admin/configuration/history
-dd if="$here/nginx.conf" of="$conf" conv=fsync status=none
+cat "$here/nginx.conf" >"$conf"
 
 for number in 1 2 3; do
     host=web$number

@@ -6,7 +6,7 @@
 mount_as host1
 mount_as host2
 mkdir "$dir/host1/locks" "$dir/host1/locks/nightly"
-echo 0 | dd of="$dir/host1/locks/number" conv=fsync status=none
+echo 0 >"$dir/host1/locks/number"
 await test -d "$dir/host2/locks/nightly"
 await test -e "$dir/host2/locks/number"
 
@@ -26,7 +26,7 @@ sort "$dir/1.log" "$dir/2.log"
 echo '$ four shells on each host add 1 to a number, ten times each'
 # shellcheck disable=SC2016 # the inner shell expands
 add='cd "$1" && for i in 1 2 3 4 5 6 7 8 9 10; do
-    flock number sh -c "n=\$(cat number) && echo \$((n + 1)) | dd of=number conv=fsync status=none"
+    flock number sh -c "n=\$(cat number) && echo \$((n + 1)) >number"
 done'
 shells=
 for host in host1 host2 host1 host2 host1 host2 host1 host2; do

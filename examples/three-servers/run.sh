@@ -19,7 +19,7 @@ await_modes 3
 echo '$ a mount that knows all three'
 mount_as mnt
 mkdir "$dir/mnt/app"
-echo 'written to three' | dd of="$dir/mnt/app/value" conv=fsync status=none
+echo 'written to three' >"$dir/mnt/app/value"
 cat "$dir/mnt/app/value"
 
 echo '$ kill -9 of the leader'
@@ -27,7 +27,7 @@ for n in 1 2 3; do
     [ "$(mode $n)" = leader ] && killed=$n
 done
 kill -9 "$(cat "$dir/$killed/data/zookeeper_server.pid")"
-echo 'written to two' | dd of="$dir/mnt/app/value" conv=fsync status=none
+echo 'written to two' >"$dir/mnt/app/value"
 cat "$dir/mnt/app/value"
 await_modes 2
 

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include "common/process.h"
+#include "fusefs/core/actions.h"
 #include "fusefs/runtime/caller.h"
 
 /* The maximum number of a process's descriptors that are searched for a reader's offset. The search
@@ -108,15 +110,25 @@ struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_b
 enum { DESCRIPTORS_MAX = 1024, INSPECTED_MAX = 128 };
 
 struct writer_search {
-    uint64_t st_inos[2];
+    const struct proc_query *query;
     pid_t process; /* the process that is being searched */
     int inspected;
-    int found; /* the result of descriptor_has_writer so far */
+    int found; /* WRITER_ bits */
+    bool is_incomplete;
 };
+
+static int kind_of_writer(const struct writer_search *s, int fd)
+{
+    if (s->process != s->query->thread) {
+        return WRITER_OTHER;
+    }
+    return fd == STDOUT_FILENO ? WRITER_STDOUT : fd == STDERR_FILENO ? WRITER_STDERR : WRITER_OTHER;
+}
 
 static bool note_writer(void *arg, int fd, const char *target)
 {
     struct writer_search *s = arg;
+    const struct proc_query *q = s->query;
     if (target[0] != '/') {
         return true;
     }
@@ -124,7 +136,7 @@ static bool note_writer(void *arg, int fd, const char *target)
     char text[512];
     snprintf(file, sizeof(file), "fdinfo/%d", fd);
     if (++s->inspected > INSPECTED_MAX) {
-        s->found = -1;
+        s->is_incomplete = true;
         return false;
     }
     if (!process_read(s->process, file, text, sizeof(text))) {
@@ -133,13 +145,17 @@ static bool note_writer(void *arg, int fd, const char *target)
     const char *flags = strstr(text, "\nflags:");
     const char *ino = strstr(text, "\nino:");
     if (!flags || !ino) {
-        s->found = -1;
+        s->is_incomplete = true;
         return false;
     }
     uint64_t st_ino = strtoull(ino + strlen("\nino:"), NULL, 10);
     bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
-    s->found = writes && (st_ino == s->st_inos[0] || st_ino == s->st_inos[1]);
-    return s->found == 0;
+    bool is_at_offset = q->kind == PROC_QUERY_HAS_WRITER || q->offset == PROC_QUERY_ANY_OFFSET ||
+                        strtoll(text + strlen("pos:"), NULL, 10) == q->offset;
+    if (writes && is_at_offset && (st_ino == q->st_ino || st_ino == q->former_st_ino)) {
+        s->found |= kind_of_writer(s, fd);
+    }
+    return !(s->found & WRITER_OTHER); /* descriptors are listed in ascending order */
 }
 
 static bool search_process(void *arg, pid_t process)
@@ -148,17 +164,16 @@ static bool search_process(void *arg, pid_t process)
     s->process = process;
     bool is_complete = process_count_descriptors(process) <= DESCRIPTORS_MAX &&
                        process_each_descriptor(process, DESCRIPTORS_MAX, note_writer, s);
-    if (!is_complete && process_is_alive(process)) {
-        s->found = -1;
-    }
-    return s->found == 0;
+    s->is_incomplete = s->is_incomplete || (!is_complete && process_is_alive(process));
+    return s->found == 0 && !s->is_incomplete;
 }
 
-int descriptor_has_writer(pid_t thread, uint64_t st_ino, uint64_t former_st_ino)
+int descriptor_find_writers(const struct proc_query *query)
 {
-    struct writer_search s = { .st_inos = { st_ino, former_st_ino } };
-    if (search_process(&s, thread) && !process_each_child(thread, search_process, &s)) {
-        return -1;
+    struct writer_search s = { .query = query };
+    if (search_process(&s, query->thread) && query->kind == PROC_QUERY_HAS_WRITER &&
+        !process_each_child(query->thread, search_process, &s)) {
+        s.is_incomplete = true;
     }
-    return s.found;
+    return s.found == 0 && s.is_incomplete ? PROC_QUERY_UNKNOWN : s.found;
 }

@@ -28,9 +28,10 @@ struct descriptor {
  */
 struct descriptor descriptor_find(pid_t thread, uint64_t st_ino, bool is_asked_by_it);
 
-/* Checks whether the thread's process, or one of its children, has a file with either inode number
- * open for writing. Returns 1 if so, 0 if not, and -1 if the processes cannot be inspected or the
- * search would take too long. */
-int descriptor_has_writer(pid_t thread, uint64_t st_ino, uint64_t former_st_ino);
+struct proc_query;
+
+/* Answers PROC_QUERY_HAS_WRITER or PROC_QUERY_HAS_COPY. The result is unknown if a process cannot
+ * be inspected, or if the search would take too long. */
+int descriptor_find_writers(const struct proc_query *query);
 
 #endif

@@ -402,6 +402,12 @@ int ensemble_set(const char *path, const void *data, int len, int version)
     return rc;
 }
 
+void ensemble_set_again(const char *path)
+{
+    ensemble_entry(path)->stat.version++;
+    fire(path, WATCH_DATA, ZOO_CHANGED_EVENT);
+}
+
 int ensemble_delete(const char *path, int version)
 {
     int rc = ensemble_check(path, version);

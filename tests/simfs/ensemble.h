@@ -79,6 +79,8 @@ int ensemble_number(const char *path);
 /* The server deletes the containers that have become empty. */
 void ensemble_delete_containers(void);
 int ensemble_set(const char *path, const void *data, int len, int version);
+/* Sets the data that the znode has, within the transaction that has created it. */
+void ensemble_set_again(const char *path);
 int ensemble_delete(const char *path, int version);
 int ensemble_check(const char *path, int version);
 /* No watch tells of it. */

@@ -12,6 +12,7 @@
 #include "common/xalloc.h"
 #include "fusefs/runtime/runtime.h"
 #include "tests/simfs/calls.h"
+#include "tests/simfs/copies.h"
 #include "tests/simfs/diaries.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/fiber.h"
@@ -26,6 +27,7 @@
 #include "tests/simfs/reloads.h"
 #include "tests/simfs/saves.h"
 #include "tests/simfs/services.h"
+#include "tests/simfs/shells.h"
 #include "tests/simfs/takeovers.h"
 #include "tests/simfs/timeline.h"
 #include "tests/simfs/updates.h"
@@ -176,6 +178,23 @@ static void saver(int arg)
     while (goes_on()) {
         saver_save(s);
         fiber_pause(chance_below(chance_one_in(2) ? 100000 : 300));
+    }
+}
+
+static void shell(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        shells_save();
+    }
+}
+
+static void copier(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        copies_make();
+        fiber_pause(chance_below(pace->life_us / 8));
     }
 }
 
@@ -335,6 +354,20 @@ static void counter(int arg)
     while (await_event(&i, &news)) {
         diaries_hear(&news);
     }
+    inotify_end(&i);
+}
+
+static void copy_watcher(int arg)
+{
+    struct inotify i;
+    struct inotify_news news;
+    (void)arg;
+    begin_watching(&i, copies_path);
+    copies_note_watched();
+    while (await_event(&i, &news)) {
+        copies_hear(&news);
+    }
+    copies_check_events();
     inotify_end(&i);
 }
 
@@ -523,6 +556,13 @@ static void start_programs(struct machine *m)
     if (chance_one_in(2)) {
         start(m, "a bystander", bystander, 0);
     }
+    if (chance_one_in(3)) {
+        start(m, "a shell", shell, 0);
+    }
+    if (chance_one_in(2)) {
+        start(m, "a copier", copier, 0);
+        start(m, "a watcher of copies", copy_watcher, 0);
+    }
     if (m->has_posix) {
         start(m, "a mode changer", mode_changer, 0);
         start(m, "root", mode_reader, 0);
@@ -545,6 +585,8 @@ void programs_run(void)
     diaries_begin();
     reloads_begin();
     saves_begin();
+    shells_begin();
+    copies_begin();
     modes_begin();
     bool has_posix = chance_one_in(3);
     int count = 1 + (int)chance_below(MACHINES_MAX);
@@ -578,6 +620,7 @@ void programs_run(void)
     updates_check();
     services_check();
     saves_check();
+    copies_check();
     for (int i = 0; i < count; i++) {
         fiber_set_context(process_new(&machines[i]));
         files_check_calm();

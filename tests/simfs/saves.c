@@ -24,7 +24,7 @@ static const char renamed_dir[] = "/site";
 static const char renamed_to[] = "/site-old";
 
 /* What follows the open. A digit selects the opener (0) or a child; d duplicates or inherits the descriptor, w writes, s calls
- * fsync, t calls stat, and c closes. */
+ * fsync, t calls stat, and c closes. o duplicates it to standard output. */
 static const char *const scripts[] = {
     "0wwc",             /* a plain writer */
     "0c",               /* an empty file */
@@ -36,6 +36,8 @@ static const char *const scripts[] = {
     "1dwc 2dwc 0c",     /* the same, with no earlier request from the opener */
     "1d 0c 1w 2dc 1wc", /* the opener closes first */
     "0w 1d 0c 1wc",     /* ... after it has written */
+    "0oc wdc wdc wc",   /* a script with redirections of its own */
+    "0oc w 1dwc 0dc c", /* ... and a child */
 };
 
 struct saver {
@@ -60,6 +62,7 @@ struct save {
     char text[TEXT_BYTES];
     int len;
     int copies;       /* descriptors beside the first */
+    bool is_output;
     unsigned writers; /* a bit for each actor */
     int error;        /* the first one, as -errno */
 };
@@ -153,6 +156,9 @@ static int write_line(struct save *save, int actor)
 
 static bool close_stores(const struct save *save, int actor)
 {
+    if (!process_current()->is_hidden && save->is_output && save->copies > 0) {
+        return false;
+    }
     if (!process_current()->is_hidden) {
         return actor == OPENER && (save->writers != 0 || (save->copies == 0 && !save->error));
     }
@@ -192,6 +198,11 @@ static int act(struct save *save, int actor, char action)
     case 'd':
         call_dup(save->fd);
         save->copies++;
+        return 0;
+    case 'o':
+        call_redirect(save->fd);
+        save->copies++;
+        save->is_output = true;
         return 0;
     case 'w':
         return save->error ? 0 : write_line(save, actor);

@@ -7,6 +7,7 @@
  * writer, so every stored version can be accounted for:
  *
  *      a version is what had been written at a storing close (fusefs/core/file/opener.h), an fsync, or the last close
+ *      a file that is standard output has no version before the opener's last close
  *      if a storing close or an fsync succeeds, that version has been stored
  *      versions are stored in the order in which they were written
  *      without a fault every call succeeds, and a read after the last close gets the whole file

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/proto/quota_text.h"
 #include "common/xalloc.h"
 #include "tests/simfs/machine.h"
+#include "tests/simfs/shells.h"
 #include "tests/simfs/timeline.h"
 
 static void add_name(void *arg, const char *name)
@@ -74,10 +76,36 @@ static int create(const struct zkc *z, struct step *s, bool is_trial)
     return rc;
 }
 
+/* Serves /zookeeper/quota, which never changes, and is no part of the model's tree. */
+static int read_quota(struct call *c)
+{
+    char file[ENSEMBLE_PATH_BYTES];
+    snprintf(file, sizeof(file), "%s", c->steps[0].path + strlen(QUOTA_ROOT));
+    char *name = strrchr(file, '/');
+    call_forget_answer(c);
+    if (!name) {
+        add_name(c, SHELLS_LIMITED_NAME);
+        return ZOK;
+    }
+    *name++ = '\0';
+    if (!shells_has_quota(file)) {
+        return ZNONODE;
+    }
+    c->value = strcmp(name, QUOTA_LIMITS_NAME) == 0
+                   ? xasprintf("count=-1,bytes=-1=;byteHardLimit=%d", SHELLS_QUOTA_BYTES)
+                   : xasprintf("count=1,bytes=%d", ensemble_entry(file)->stat.dataLength);
+    c->value_len = (int)strlen(c->value);
+    return ZOK;
+}
+
 static int carry_out(const struct zkc *z, struct step *s, bool is_trial)
 {
+    enum { QUOTA_EXCEEDED = -125 };
     if (may(s) != ZOK) {
         return ZNOAUTH;
+    }
+    if (s->len > SHELLS_QUOTA_BYTES && shells_has_quota(s->path)) {
+        return QUOTA_EXCEEDED;
     }
     switch (s->type) {
     case ZKC_STEP_CHECK:
@@ -92,6 +120,19 @@ static int carry_out(const struct zkc *z, struct step *s, bool is_trial)
     return ZBADARGUMENTS;
 }
 
+/* The model gives each step a zxid of its own, except for the steps that mark a new znode. */
+static int carry_out_step(struct call *c, int i, bool is_trial)
+{
+    struct step *s = &c->steps[i];
+    const struct step *first = &c->steps[0];
+    if (s->type == ZKC_STEP_SET && s->len == 0 && first->type == ZKC_STEP_CREATE &&
+        first->len == 0 && strcmp(s->path, first->path) == 0) {
+        ensemble_set_again(s->path);
+        return ZOK;
+    }
+    return carry_out(c->z, s, is_trial);
+}
+
 static int carry_out_all(struct call *c)
 {
     int rc = ZOK;
@@ -99,13 +140,13 @@ static int carry_out_all(struct call *c)
     c->stats = xcalloc((size_t)c->count, sizeof(*c->stats));
     ensemble_try_begin();
     for (int i = 0; i < c->count; i++) {
-        int err = rc == ZOK ? carry_out(c->z, &c->steps[i], true) : ZRUNTIMEINCONSISTENCY;
+        int err = rc == ZOK ? carry_out_step(c, i, true) : ZRUNTIMEINCONSISTENCY;
         c->results[i].err = err;
         rc = rc == ZOK ? err : rc;
     }
     ensemble_try_end();
     for (int i = 0; i < c->count && rc == ZOK; i++) {
-        carry_out(c->z, &c->steps[i], false);
+        carry_out_step(c, i, false);
         c->stats[i] = ensemble_entry(c->steps[i].path)->stat;
         c->results[i].stat = &c->stats[i];
         c->results[i].value = c->steps[i].path;
@@ -138,6 +179,9 @@ int server_serve(struct call *c)
     case GET_ACL:
         if (is_throttled(c)) {
             return ZTHROTTLEDOP;
+        }
+        if (c->flags & ZKC_NO_CHROOT) {
+            return read_quota(c);
         }
         rc = read_entry(c);
         if (c->flags & ZKC_WATCH && !c->is_covered && c->op != GET_ACL &&

@@ -8,6 +8,7 @@
  */
 #include <stdarg.h>
 #include <stddef.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdint.h>
 #include <cmocka.h>
@@ -21,11 +22,14 @@
 #include "common/xalloc.h"
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/core.h"
+#include "fusefs/core/file/handle.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/read/quota.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/tree/listing.h"
 
 enum { NO_REPLY = -1, THREAD = 4711 };
 
@@ -40,6 +44,7 @@ static struct zkc_state session;
 static int64_t now_ms;
 static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of process query */
 static int reply_failure; /* the kernel does not take answers: -errno; 0: it does */
+static bool shows_checks; /* otherwise each save counts as confirmed; see pass_check */
 static bool has_cut_lists; /* on purpose, so the invariants cannot be checked */
 
 /* What the core has done. */
@@ -145,6 +150,26 @@ static inline void run_notifier(struct mount_event ev)
 
 /* ---- events -------------------------------------------------------------------------------------------------------- */
 
+/* Spares the tests of other subjects the questions of ops/save_check.h, as if a server had just
+ * answered them. */
+static inline void pass_check(const struct op *op)
+{
+    bool opens = op->kind == OP_OPEN || op->kind == OP_CREATE;
+    struct inode *inode = opens ? inode_find(&core->cache.table, op->ino) : NULL;
+    bool changes = op->kind == OP_WRITE || (op->kind == OP_SETATTR && op->has_file);
+    struct handle *h = changes ? handle_from_fh(core, op->file.fh) : NULL;
+    if (!core->quotas->is_listed) {
+        *core->quotas = (struct quotas){ .is_listed = true, .names = listing_new(NULL, 0) };
+    }
+    if (inode && (op->file.flags & O_ACCMODE) != O_RDONLY) {
+        inode_need_local(inode_owner(inode))->confirmed_ms = now_ms;
+    }
+    if (h) {
+        h->writer.check = SAVE_CONFIRMED;
+        h->writer.fits = INT64_MAX;
+    }
+}
+
 /* The kernel asks for an operation, for THREAD unless another one is named. */
 static inline void call(struct op op)
 {
@@ -153,6 +178,9 @@ static inline void call(struct op op)
     op.thread = op.thread == HIDDEN ? 0 : op.thread ? op.thread : THREAD;
     op.notifications = atomic_load(&notifications[op.ino % MOUNT_NOTIFICATION_COUNTS]);
     reply = NO_REPLY;
+    if (!shows_checks) {
+        pass_check(&op);
+    }
     run_notifier((struct mount_event){ .kind = MOUNT_ON_OP, .op = &op });
 }
 
@@ -222,6 +250,13 @@ static inline void answer_data(const char *text, const struct Stat *stat, const 
 static inline void answer_stat(const char *text, const struct Stat *stat)
 {
     answer(text, &(struct zkc_result){ .rc = ZOK, .stat = stat, .value_len = -1 });
+}
+
+/* Answers the multi that creates an unfinished file. */
+static inline void answer_marked(const char *text, struct Stat *stat)
+{
+    struct zoo_op_result results[] = { { .stat = stat }, { .stat = stat }, { .stat = stat } };
+    answer(text, &(struct zkc_result){ .rc = ZOK, .results = results, .value_len = -1 });
 }
 
 static inline void answer_acl(const char *text, const struct Stat *stat)
@@ -313,9 +348,10 @@ static inline int world_begin(void **state)
     now_ms = 10000;
     memset(query_results, 0, sizeof(query_results));
     query_results[PROC_QUERY_REPLACER] = query_results[PROC_QUERY_OFFSET] = -1;
-    query_results[PROC_QUERY_HAS_WRITER] = true;
+    query_results[PROC_QUERY_HAS_WRITER] = WRITER_OTHER;
     reply = NO_REPLY;
     reply_failure = 0;
+    shows_checks = false;
     is_settled = false;
     warnings = 0;
     trims = 0;

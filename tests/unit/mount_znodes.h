@@ -19,6 +19,8 @@ struct znode {
 
 static struct znode znodes[ZNODES_MAX];
 static int64_t last_zxid;
+static struct zoo_op_result step_results[ZNODES_MAX]; /* of the last multi */
+static struct Stat step_stats[ZNODES_MAX];
 
 static inline struct znode *znode_find(const char *path)
 {
@@ -92,7 +94,12 @@ static inline int znodes_apply(const struct zk_request *a, struct znode **out)
     switch (a->kind) {
     case ZK_REQUEST_MULTI:
         for (int i = 0; i < a->count && rc == ZOK; i++) {
+            bool is_mark = i > 0 && a->steps[0].type == ZKC_STEP_CREATE && a->steps[i].len == 0 &&
+                           strcmp(a->steps[i].path, a->steps[0].path) == 0;
+            last_zxid -= is_mark; /* the same transaction */
             rc = znode_change(&a->steps[i], out);
+            step_stats[i] = *out ? (*out)->stat : (struct Stat){ 0 };
+            step_results[i] = (struct zoo_op_result){ .err = rc, .stat = &step_stats[i] };
         }
         *out = NULL;
         return rc;
@@ -114,7 +121,6 @@ static inline int znodes_apply(const struct zk_request *a, struct znode **out)
 /* Answers the oldest request. */
 static inline void serve_one(void)
 {
-    static const struct zoo_op_result results[8];
     struct zk_request *a = next_question();
     struct znode *z = NULL;
     char *names[ZNODES_MAX];
@@ -124,7 +130,7 @@ static inline void serve_one(void)
                                  .names = &children,
                                  .acl = &ZOO_OPEN_ACL_UNSAFE,
                                  .name = a->path,
-                                 .results = results };
+                                 .results = step_results };
     const struct znode copy = z ? *z : (struct znode){ .path = "" };
     if (z && result.rc == ZOK) {
         result.stat = &copy.stat;

@@ -10,6 +10,7 @@
 
 enum mount_mutant {
     MUTANT_NONE,
+    MUTANT_ASK,     /* an open or a write succeeds although a server has refused the save */
     MUTANT_ATTR,    /* the kernel caches attributes forever, even without a watch */
     MUTANT_BARRIER, /* after a mkdir, a call acts on a znode whose delete event has arrived */
     MUTANT_BORN,    /* close of a new file returns before its znode exists */
@@ -20,14 +21,17 @@ enum mount_mutant {
     MUTANT_DOUBT,   /* a lock stays valid although the session may have expired */
     MUTANT_EVENT,   /* a file's second change raises no inotify event */
     MUTANT_FAILED,  /* a write whose reply was lost is reported as refused */
+    MUTANT_FINISH,  /* an exclusively created file that stays empty remains unfinished */
     MUTANT_GONE,    /* a deleted file can be opened after its last user has closed it */
     MUTANT_GRANTED, /* a znode's permissions are not reread when its ACL changes */
+    MUTANT_HALF,    /* a script's inner redirection stores its output so far */
     /* A program that saw a file's old state while this mount was saving the file gets no ATTRIB
      * inotify event afterwards. */
     MUTANT_LATE,
     MUTANT_LOCKED,  /* the kernel is notified of a change while the core's mutex is held */
     MUTANT_LOOK,    /* changes that no watch reports are never detected */
     MUTANT_LOST,    /* a write whose reply was lost is assumed to have succeeded */
+    MUTANT_MARK,    /* a znode that is created before it is written is not marked */
     MUTANT_MOVED,   /* a new file whose directory was deleted is dropped without an error */
     MUTANT_NAMES,   /* a directory is not listed again when its child watch fires */
     MUTANT_NEWS,    /* incremental updates of a listing are not checked for completeness */

@@ -87,8 +87,8 @@ bool deferred_create_is_forced_by(const struct inode *inode, const struct op *op
  * deferred. The open must be for writing, must be neither exclusive nor synchronous, and the create
  * must be expected to succeed. */
 bool deferred_create_is_allowed(const struct core *core, const struct inode *dir, int flags);
-/* Returns true if the directory's ACL must be read before deferred_create_is_allowed can decide. */
-bool deferred_create_needs_acl(const struct core *core, const struct inode *dir, int flags);
+/* Returns true if only the directory's ACL could make deferred_create_is_allowed return false. */
+bool deferred_create_depends_on_acl(const struct core *core, const struct inode *dir, int flags);
 
 /* Cancels the pending create of a deleted file, unless the request has already been sent. Only
  * memfile.c calls this function. */

@@ -5,6 +5,7 @@
 
 #include "common/list.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/memfile.h"
 #include "fusefs/core/tree/inode.h"
 
 static void set_mark(struct inode *node, int err)
@@ -49,6 +50,15 @@ void failed_save_note(const struct handle *h, int err)
     mark_if_left_empty(h, err);
     if (h->opener.is_written) {
         drop_own_truncations(h);
+    }
+}
+
+void failed_save_note_refused(struct handle *h, struct failure failure)
+{
+    handle_fail(h, failure);
+    dirty_note(&h->dirty);
+    if (!memfile_is(h->inode) && h->node->stat.dataLength == 0) {
+        set_mark(h->node, failure.err);
     }
 }
 

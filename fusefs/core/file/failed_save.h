@@ -16,11 +16,15 @@
  */
 #include <stdint.h>
 
+#include "fusefs/core/base/cause.h"
+
 struct handle;
 struct inode;
 
 /* Records that the bytes written through the handle could not be stored. err is the errno. */
 void failed_save_note(const struct handle *h, int err);
+/* Fails the handle's save, because a server would not store one of its writes. */
+void failed_save_note_refused(struct handle *h, struct failure failure);
 
 /*
  * Discards the handle's pending O_TRUNC if the closing process has failed to save the file through

@@ -13,6 +13,7 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/deferred_create.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/unfinished.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/tree/inode.h"
 
@@ -131,6 +132,9 @@ void handle_release(struct handle *h)
     h->inode->open->writers -= h->is_writable;
     if (h->is_writable && h->inode->open->writers == 0) {
         inode_note_size(h->inode, 0); /* the kernel may have applied their changes in any order */
+    }
+    if (h->is_writable) {
+        unfinished_note_released(h);
     }
     if (!inode_is_open(h->inode)) {
         h->inode->open->has_cached = h->inode->open->has_locked = false;

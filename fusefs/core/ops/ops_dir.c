@@ -89,6 +89,19 @@ void ops_mknod(struct request *r, const struct op *op)
     }
 }
 
+/* An error from reading the parent's ACL is ignored. The znode is then created at once, and that
+ * request reports its own error. */
+static void make_in_control(struct request *r, const struct op *op, struct inode *maker)
+{
+    struct inode *parent = inode_owner(maker);
+    int flags = create_acl_open_flags(r->core, parent, op);
+    int rc = ZOK;
+    if (parent->perms_known || !deferred_create_depends_on_acl(r->core, parent, flags) ||
+        deferred_op_query_acl(r, op, parent, &rc)) {
+        control_make(r, op, maker);
+    }
+}
+
 void ops_create(struct request *r, const struct op *op)
 {
     if (r->core->session.refuses_metadata) {
@@ -98,17 +111,8 @@ void ops_create(struct request *r, const struct op *op)
         return;
     }
     struct inode *maker = inode_find(&r->core->cache.table, op->ino);
-    struct inode *parent = maker && !maker->dead ? inode_owner(maker) : NULL;
-    /* An error from reading the parent's ACL is ignored here. The znode is then created at once,
-     * and that request reports its own error. */
-    int rc = ZOK;
-    if (parent &&
-        deferred_create_needs_acl(r->core, parent, create_acl_open_flags(r->core, parent, op)) &&
-        !deferred_op_query_acl(r, op, parent, &rc)) {
-        return;
-    }
-    if (parent && inode_is_maker(maker)) {
-        control_make(r, op, maker);
+    if (maker && !maker->dead && inode_is_maker(maker)) {
+        make_in_control(r, op, maker);
         return;
     }
     struct inode *dir = begin_change(r, op, EISDIR);

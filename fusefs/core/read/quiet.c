@@ -42,7 +42,9 @@ static bool is_quiet_file(const struct inode *inode)
 bool quiet_skips(const struct inode *inode)
 {
     bool is_used = (inode->was_opened && !MUTANT(QUIET)) || inode->opens > inode->lock_waits;
-    return is_quiet_file(inode) && !is_used && inode_local(inode)->writing == 0;
+    /* The close of an unfinished file raises the write events that its creation has left out. */
+    return is_quiet_file(inode) && !is_used && inode_local(inode)->writing == 0 &&
+           !inode_is_unfinished(inode);
 }
 
 static void set_opened(struct inode *inode, bool was_opened)

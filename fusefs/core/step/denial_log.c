@@ -148,7 +148,8 @@ static void note_once(struct core *core, enum denial_notice notice, const char *
  * if no server is reachable then. */
 static void note_wrong_options(struct core *core, const struct zk_request *request, int rc)
 {
-    if (rc == ZINVALIDACL && request->kind == ZK_REQUEST_CREATE && core->options->acl) {
+    bool creates = request->kind == ZK_REQUEST_CREATE || request->kind == ZK_REQUEST_MULTI;
+    if (rc == ZINVALIDACL && creates && core->options->acl) {
         note_once(core, DENIAL_INVALID_ACL,
                   "cannot create a znode: the servers reject the ACL; check acl=");
     }

@@ -277,6 +277,9 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (record_number(r, posix_passes_doubt_on(inode)) && !r->log) {
         inode->metadata.kernel = KERNEL_MODE_INHERITED;
     }
+    if (record_number(r, inode_local(inode)->finish != FINISH_NONE) && !r->log) {
+        inode_need_local(inode)->finish = FINISH_DUE;
+    }
 }
 
 /* ---- open files ------------------------------------------------------------------------------ */
@@ -345,6 +348,17 @@ static void format_writer(struct record *r, struct handle *h)
     FIELD(h->commit.sent.only_adds);
 }
 
+/* A record without these fields stands for a save that was confirmed without a limit, so that an
+ * outage cannot fail the next write of a long job. */
+static void format_check(struct record *r, struct handle_writer *writer)
+{
+    bool is_unchecked = record_number(r, writer->check == SAVE_UNCHECKED);
+    bool is_refused = record_number(r, writer->check == SAVE_REFUSED);
+    int64_t fits = record_number(r, writer->fits == INT64_MAX ? 0 : writer->fits + 1);
+    writer->check = is_unchecked ? SAVE_UNCHECKED : is_refused ? SAVE_REFUSED : SAVE_CONFIRMED;
+    writer->fits = fits > 0 ? fits - 1 : INT64_MAX;
+}
+
 void format_file(struct record *r, struct handle *h)
 {
     FIELD(h->is_fresh);
@@ -384,6 +398,11 @@ void format_file(struct record *r, struct handle *h)
     h->opener.uid = (uid_t)(record_number(r, (int64_t)h->opener.uid + 1) - 1);
     h->opener.gid = (gid_t)(record_number(r, (int64_t)h->opener.gid + 1) - 1);
     FIELD(h->reader.pass.has_met_end);
+    if (h->is_writable) {
+        FIELD(h->opener.is_output);
+        FIELD(h->opener.offset);
+        format_check(r, &h->writer);
+    }
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

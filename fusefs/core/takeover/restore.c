@@ -21,6 +21,7 @@
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/unfinished.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
@@ -420,6 +421,7 @@ static void resume_node(struct restore *x, struct saved_object *o)
         refetch_note_unarmed(core, inode);
     }
     chmod_resume(core, inode);
+    unfinished_finish_if_closed(core, inode);
     if (control_state(inode)->leaving_session_id) {
         control_gone(core, inode, control_state(inode)->leaving_session_id);
     }

@@ -41,10 +41,6 @@ ELSEWHERE = {
     "make run": ("tests/e2e/mount/test_life.py", "bench.run(MAKE_RUN"),
     "make stop": ("tests/e2e/mount/test_life.py", '["make", "stop"'),
     **dict.fromkeys(
-        ["inotifywait -m -e close_write,moved_to", "    while IFS= read -r file;"],
-        ("tests/e2e/mount/test_empty_wait.py", 'read_blocks("docs/mount/semantics.md")'),
-    ),
-    **dict.fromkeys(
         ["echo hello > mnt/", "build/bin/zkcli get /greeting", "inotifywait -q -e close_write mnt/",
          "build/bin/zkcli set /greeting", "cat mnt/"],
         ("tests/e2e/docs/test_quick_start.py", 'read_blocks("README.md")'),

@@ -7,7 +7,7 @@ from pathlib import Path
 from . import rawzk
 from .waiting import NO_FILE, TIMEOUT, wait_for
 
-CREATES = (rawzk.CREATE, rawzk.CREATE2)
+CREATES = (rawzk.CREATE, rawzk.CREATE2, rawzk.MULTI)  # a multi creates an unfinished file
 
 
 class Stop:

@@ -34,6 +34,13 @@ _NO_XID = bytes(4)  # the answer to the connect request has a version there
 _Loss = namedtuple("_Loss", "ops before then done")
 
 
+def _path_of(op, body):
+    """A multi that begins with a create, as that of an unfinished file does, has that znode's path."""
+    if op == rawzk.MULTI and struct.unpack(">i", body[:4])[0] in (rawzk.CREATE, rawzk.CREATE2):
+        return rawzk.Cursor(body[9:]).str()
+    return None if op in _WITHOUT_PATH else rawzk.Cursor(body).str()
+
+
 class Tap:
     """Listens on a port of its own. `asked` is the list of requests, without pings and reads of the members."""
 
@@ -256,7 +263,7 @@ class Tap:
                 if op in self._refused:
                     passes = False
                     self._answer_unknown(client, frame)
-                path = None if op in _WITHOUT_PATH else rawzk.Cursor(frame[8:]).str()
+                path = _path_of(op, frame[8:])
                 if op != rawzk.PING:
                     self.on_request(Asked(op, path))
                     self.asked.append(Asked(op, path))

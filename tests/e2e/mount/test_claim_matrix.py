@@ -15,7 +15,6 @@ from pathlib import Path
 
 import pytest
 
-from harness import rawzk
 from harness.confine import NOBODY
 from harness.stops import CREATES, Call, Stop, stop_at
 from harness.waiting import wait_for
@@ -317,7 +316,7 @@ class Hosts:
 
     def unread(self, root, change, begin):
         """The events have arrived, but the server has not received the rereads."""
-        create, reread = Stop(None, *CREATES, rawzk.MULTI), Stop()
+        create, reread = Stop(None, *CREATES), Stop()
 
         def steps():
             taking = self._take(root)
@@ -345,7 +344,7 @@ class Hosts:
             busy = self._sending("get", lambda: Call(os.mkdir, self.far / root / "busy/new"))
             (self.near / root / "busy/f").unlink()
             change()
-            self._sending("create", lookup.release)
+            self._sending("multi" if self.lock == "O_EXCL" else "create", lookup.release)
             busy_lookup.release()
             taking.result()
             calls = begin()

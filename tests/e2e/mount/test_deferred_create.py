@@ -135,14 +135,13 @@ def test_slow_writer_never_shows_an_empty_file(bench, folder, mount, name):
     assert [kind for kind, _ in mount.changes()] == ["create"]
 
 
-def overtaken_mount(tap, new_mount, zk, value):
-    """A mount that has found no f, and hears only at tap.release() that another host has made one."""
-    mount = new_mount(hosts=tap.hosts)
+def open_overtaken(tap, mount, zk, flags, value):
+    """Opens a new file f. The mount hears only at tap.release() that another host has made one too."""
     os.listdir(mount.path)
-    assert not (mount / "f").exists()
+    fd = os.open(mount / "f", os.O_CREAT | flags)
     tap.hold()
     zk.create("/f", value)
-    return mount
+    return fd
 
 
 @pytest.mark.parametrize(
@@ -156,8 +155,8 @@ def overtaken_mount(tap, new_mount, zk, value):
     ],
 )
 def test_another_host_makes_the_file_while_it_is_opened(tap, new_mount, zk, flags, written, left):
-    mount = overtaken_mount(tap, new_mount, zk, b"of another host")
-    fd = os.open(mount / "f", os.O_WRONLY | os.O_CREAT | flags)
+    mount = new_mount(hosts=tap.hosts)
+    fd = open_overtaken(tap, mount, zk, os.O_WRONLY | flags, b"of another host")
     os.write(fd, written)
     tap.release()
     os.close(fd)
@@ -196,10 +195,10 @@ def test_who_edits_a_new_file_builds_on_what_another_host_has_just_put_there(ben
     """The same is done to a local file, which is the measure."""
     local = bench.path("local")
     local.write_bytes(b"theirs")
-    mount = overtaken_mount(tap, new_mount, zk, b"theirs")
+    mount = new_mount(hosts=tap.hosts)
+    overtaken = open_overtaken(tap, mount, zk, flags, b"theirs")
     threading.Timer(0.2, tap.release).start()
-    for path in (mount / "f", local):
-        fd = os.open(path, os.O_CREAT | flags)
+    for fd in overtaken, os.open(local, flags):
         edit(fd)
         os.close(fd)
     assert zk.get("/f")[0] == local.read_bytes() == mount.read("f")
@@ -257,7 +256,7 @@ def test_file_that_is_opened_without_a_connection_is_created_empty_first(tap, ne
         assert zk.get("/f")[0] == b""
         file.write(b"value")
     assert zk.get("/f")[0] == b"value"
-    assert (zk.exists("/connected").version, zk.exists("/f").version) == (0, 1)
+    assert (zk.exists("/connected").version, zk.exists("/f").version) == (0, 3)
 
 
 def test_unread_new_file_gets_another_inode_number_when_it_is_stored(folder, mount):

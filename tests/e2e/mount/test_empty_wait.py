@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The option empty_wait= holds back the write events of another client's new empty file."""
 import os
-import signal
 
 import pytest
 
 from harness.mounts import metric
-from harness.pages import read_blocks
 from harness.servers import NEVER_MS
 from harness.takeover import PATIENT, replace
 from harness.waiting import wait_for
@@ -26,22 +24,6 @@ def test_empty_file_raises_its_write_events_at_once_by_default(mount, zk):
     watcher = mount.watch("", events=EVENTS)
     create_empty(mount, zk, "flag")
     assert watcher.kinds("flag") == [CREATE, CLOSE_WRITE]
-
-
-def test_the_watcher_of_the_manual_skips_empty_files(bench, mount, zk):
-    (script,) = [text for kind, text in read_blocks("docs/mount/semantics.md") if kind == "sh"]
-    (mount / "conf.d").mkdir()
-    nginx = 'nginx() { echo "reloaded for ${file##*/}"; }'
-    watcher = bench.spawn(["sh", "-c", f"{nginx}; {script.replace('/mnt/zk', str(mount.path))}"], "watcher")
-    watcher.killed_by_test = True
-    try:
-        wait_for(watcher.log, lambda: "Watches established" in watcher.log())
-        create_empty(mount, zk, "conf.d/empty", "conf.d/copied")
-        zk.set("/conf.d/copied", b"bytes")
-        wait_for(watcher.log, lambda: "reloaded for copied" in watcher.log())
-        assert "reloaded for empty" not in watcher.log()
-    finally:
-        os.killpg(watcher.pid, signal.SIGKILL)
 
 
 @pytest.mark.settings

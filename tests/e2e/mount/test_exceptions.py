@@ -191,9 +191,9 @@ def test_name_that_another_host_creates_gets_that_hosts_acl(mount, new_mount, zk
 
 def test_exclusive_create_of_a_scratch_file_succeeds_on_each_host(mount, new_mount):
     other = new_mount("other")
-    with open(mount / "f.tmp", "xb"), open(other / "f.tmp", "xb"):
+    with open(mount / "f~", "xb"), open(other / "f~", "xb"):
         for host in (mount, other):
-            os.unlink(host / "f.tmp")
+            os.unlink(host / "f~")
 
 
 def test_loser_of_an_exclusive_create_under_a_read_only_acl_fails_at_close(bench, mount, zk):
@@ -235,7 +235,7 @@ def test_scratch_file_is_accepted_under_an_acl_that_has_changed_unseen(mount, zk
     mount.sync()
     assert os.access(mount / "d", os.W_OK) and os.listdir(mount / "d") == []
     zk.set_acls("/d", READ_ONLY)
-    with open(mount / "d/f.tmp", "xb"):
+    with open(mount / "d/f.tmp", "wb"):
         zk.set_acls("/d", OPEN_ACL_UNSAFE)
         os.unlink(mount / "d/f.tmp")
 

@@ -802,7 +802,7 @@ def test_truncation_of_what_is_gone_is_refused(bench, tap, new_mount, zk):
     assert status != 0 and ("nonexistent" in said or "No such file" in said or "Stale" in said)
 
 
-def test_truncation_of_what_is_known_costs_no_request(bench, tap, new_mount, zk):
+def test_truncation_of_what_is_known_reads_no_value(bench, tap, new_mount, zk):
     zk.create("/f", b"x")
     mount = new_mount(hosts=tap.hosts)
     mount.read("f")
@@ -810,7 +810,7 @@ def test_truncation_of_what_is_known_costs_no_request(bench, tap, new_mount, zk)
     tap.forget()
     os.close(os.open(mount / "f", os.O_WRONLY | os.O_TRUNC))
     wait_for("it is empty", lambda: zk.get("/f")[0] == b"")
-    assert tap.asked[0] == (z.SET_DATA, "/f"), tap.asked
+    assert [op for op, path in tap.asked if path == "/f"][:2] == [z.GET_ACL, z.SET_DATA], tap.asked
 
 
 def test_touch_of_a_new_file_is_one_create(bench, server, mount, zk):
@@ -933,14 +933,15 @@ def test_cached_files_stay_readable_while_no_server_answers(tap, new_mount, zk):
 @pytest.mark.settings
 @pytest.mark.own_server(enforceQuota="true")
 def test_who_hears_of_an_error_at_close(bench, server, mount, zk):
-    """docs/mount/semantics.md: a program does, `echo` as a part of the shell does not."""
+    """If the quota fills up after the last write, a program learns of it, and `echo` as a part of the shell does not."""
     bench.expect_log(QUOTA_LINE, DROPPED_SAVE)
-    zk.create("/full", b"old")
-    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "3", "/full"])
-    story = """echo large > full; echo $?
-        /bin/echo large > full; echo $?
-        /usr/bin/printf large > full; echo $?"""
-    done = bench.run(["bash", "-c", story], cwd=mount.path)
-    assert done.stdout.split() == ["0", "1", "1"]
-    assert done.stderr.count("Disk quota exceeded") == 2
-    assert zk.get("/full")[0] == b"old"
+    zk.create("/q/f", b"old", makepath=True)
+    bench.run([ZKCLI, "-server", server.hosts, "setquota", "-B", "10", "/q"])
+    fill = f"{ZKCLI} -server {server.hosts} create /q/filler 1234567 >/dev/null 2>&1"
+    assert bench.run(["bash", "-c", f"{{ echo large; {fill}; }} >q/f"], cwd=mount.path).returncode == 0
+    zk.delete("/q/filler")
+    fd = os.open(mount / "q/f", os.O_WRONLY | os.O_TRUNC)
+    os.write(fd, b"large\n")
+    zk.create("/q/filler", b"1234567")
+    fails_with(errno.EDQUOT, os.close, fd)
+    assert zk.get("/q/f")[0] == b"old"

@@ -14,9 +14,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from harness import rawzk
-from harness.bench import REPO
 from harness.confine import NOBODY
-from harness.ctl import ZKFSCTL
 from harness.files import fails_with
 from harness.inotify import Inotify
 from harness.latency import Relay
@@ -32,27 +30,6 @@ pytestmark = [pytest.mark.long("known faults"), pytest.mark.own_server(maxSessio
 @pytest.fixture
 def server_kind():
     return "zkserver"
-
-
-def test_inner_redirection_stores_a_partial_file(bench, mount):
-    mount.write("f", b"old\n")
-    seen = bench.run(["dash", "-c", "{ echo a; echo warning >&2; cat f >&2; echo b; } >f"], cwd=mount.path).stderr
-    assert seen == "warning\na\n"
-
-
-@pytest.mark.parametrize("redirection", [">&2", ">/dev/null"])
-def test_script_with_a_redirection_stores_half_its_output(bench, mount, zk, redirection):
-    """The remedy is the command in the README."""
-    generate, file = bench.path("generate"), mount / "f"
-    generate.write_text(f"#!/bin/sh\necho first\ntrue {redirection}\ncp {file} seen\necho last\n")
-    generate.chmod(0o755)
-    safe = "./generate > new && zkfsctl publish --strict new FILE"
-    assert f"`{safe}`" in (REPO / "README.md").read_text()
-    for command, seen in ("./generate > FILE", "first\n"), (safe, "old\n"):
-        mount.write("f", b"old\n")
-        typed = command.replace("zkfsctl", str(ZKFSCTL)).replace("FILE", str(file))
-        bench.run(["bash", "-c", f"umask 022; {typed}"], cwd=generate.parent)
-        assert (bench.path("seen").read_text(), zk.get("/f")[0]) == (seen, b"first\nlast\n")
 
 
 def test_second_save_with_a_backup_replaces_a_znode_of_solr(bench, new_mount, zk):
@@ -226,19 +203,6 @@ def test_holder_of_a_mkdir_lock_misses_a_new_file(tap, new_mount, zk):
     assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create("/d/done", b"x"), [(mount / "d/done").exists]) == [False]
 
 
-def test_copy_to_a_new_name_raises_close_write_while_the_file_is_empty(bench, new_mount):
-    """cp opens its target before it reads its source, which is a pipe here."""
-    here, there = new_mount("here"), new_mount("there")
-    watcher = there.watch("", events=["close_write"])
-    os.mkfifo(bench.path("source"))
-    copy = bench.spawn(["cp", bench.path("source"), here / "f"], "cp")
-    with open(bench.path("source"), "wb") as source:
-        watcher.wait("f", "CLOSE_WRITE")
-        assert there.read("f") == b""
-        source.write(b"contents")
-    assert copy.wait() == 0
-
-
 NGINX_WITH_A_CACHE = """
 daemon off; master_process off; pid nginx.pid; events {}
 http { access_log off; open_file_cache max=9; open_file_cache_valid 1h; server { listen unix:http.sock; root mnt; } }
@@ -277,12 +241,12 @@ def test_mount_of_a_subtree_with_a_layout_has_other_locks(bench, server, new_mou
 
 def test_two_hosts_create_one_temporary_name_exclusively(new_mount):
     here, there = new_mount("here"), new_mount("there")
-    with open(here / "job", "xb"), open(here / "job.tmp", "xb"):
+    with open(here / "job", "xb"), open(here / "job~", "xb"):
         there.sync()
         fails_with(errno.EEXIST, open, there / "job", "xb")
-        with open(there / "job.tmp", "xb"):
-            os.unlink(there / "job.tmp")
-        os.unlink(here / "job.tmp")
+        with open(there / "job~", "xb"):
+            os.unlink(there / "job~")
+        os.unlink(here / "job~")
 
 
 def test_save_over_an_existing_backup_replaces_the_znode(bench, new_mount, zk):

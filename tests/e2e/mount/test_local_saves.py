@@ -153,7 +153,7 @@ LONG = "0123456789abcdef"
 def dropped(mount):
     """Returns the file and the cause of each line in the log, once the counter agrees."""
     def lines():
-        return re.findall(DROPPED_SAVE + r" path=(\S+): (.*)", mount.process.log())
+        return re.findall(DROPPED_SAVE + r" path=(\S+): ([^;\n]*)", mount.process.log())
 
     wait_for(mount.process.log, lambda: len(lines()) == mount.stats()["zkfs_saves_dropped_total"] > 0)
     return lines()

@@ -103,12 +103,12 @@ def test_git_config_saves_at_a_full_count_quota(bench, server, mount, zk, free):
     assert ("excludes no other host" in mount.process.log()) == (free == 0)
 
 
-@pytest.mark.parametrize("held", [z.CREATE2, z.GET_DATA], ids=["create", "read"])
+@pytest.mark.parametrize("held", [z.MULTI, z.GET_DATA], ids=["create", "read"])
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGUSR1], ids=["fatal", "handled"])
 def test_config_lock_is_removed_if_its_create_outlives_the_caller(bench, tap, new_mount, zk, number, held):
     def hold(asked):
         seen.append(asked.op)
-        if asked.op == held and z.CREATE2 in seen and not is_held.is_set():
+        if asked.op == held and z.MULTI in seen and not is_held.is_set():
             tap.hold()
             is_held.set()
 

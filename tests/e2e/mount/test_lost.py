@@ -133,10 +133,10 @@ def test_create(mount, zk, lose):
 @pytest.mark.apache_ci
 def test_exclusive_create(mount, zk, tap):
     """It is there, and nothing tells whose it is: EIO. Where nothing is there it is made."""
-    lost = tap.lose_answer(*CREATES)
+    lost = tap.lose_answer(z.MULTI)
     fails_with(errno.EIO, os.open, mount / "f", os.O_CREAT | os.O_EXCL | os.O_WRONLY)
     assert lost.wait(TIMEOUT) and zk.exists("/f")
-    lost = tap.lose_answer(*CREATES, before=True)
+    lost = tap.lose_answer(z.MULTI, before=True)
     os.close(os.open(mount / "g", os.O_CREAT | os.O_EXCL | os.O_WRONLY))
     assert lost.wait(TIMEOUT) and zk.exists("/g")
 

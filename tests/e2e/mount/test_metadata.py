@@ -78,7 +78,7 @@ def test_file_is_created_with_its_mode(here, there, zk, flags):
     assert [shown(m / "key") for m in (here, there)] == [("-rw-------", 0, 0)] * 2
     data, found = zk.get("/key")
     assert (data, found.aversion, found.cversion) == (b"secret", 0, 0)
-    assert found.version == (flags == os.O_EXCL)
+    assert found.version == (3 if flags == os.O_EXCL else 0)
     assert acl(zk, "/key") == [*OPEN_ACL_UNSAFE, entry(0o600)]
 
 

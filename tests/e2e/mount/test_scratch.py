@@ -149,7 +149,7 @@ SAVES = {
     "sed -i~": "sed -i~ s/red/green/ app.conf",
     "rsync": "rsync -a NEW app.conf",
     "rsync --inplace": "rsync -a --inplace NEW app.conf",
-    "tmp+mv": "cp NEW app.conf.tmp && mv app.conf.tmp app.conf",
+    "tmp+mv": "cat NEW > app.conf.tmp && mv app.conf.tmp app.conf",
     "mktemp+mv": "t=$(mktemp .app.conf.XXXXXX) && cat NEW > $t && mv $t app.conf",
     "perl -i": "perl -i~ -pe s/red/green/ app.conf",
 }
@@ -255,7 +255,7 @@ def test_rename_that_claims_a_file_is_stored_when_it_returns(config, zk, claimed
 def test_copy_by_a_program_that_has_ended_is_soon_stored(config, zk, name, wait_ms):
     """A daemon that is killed before loses it. What is called .tmp may be renamed by the next command."""
     begun_ms = time.time_ns() // 1000000
-    subprocess.run(["cp", "app.conf", name], cwd=config.folder, check=True)
+    subprocess.run(["dd", "if=app.conf", f"of={name}", "status=none"], cwd=config.folder, check=True)
     written_ms = (config.folder / name).stat().st_mtime_ns // 1000000
     stored = wait_for("it is stored", lambda: zk.exists(f"/etc/{name}"))
     if written_ms == stored.mtime:  # the stat came so late that it saw the znode's time instead of the write's
@@ -445,7 +445,7 @@ def test_replacers_off(bench, new_mount, config):
     bench.path("new").write_bytes(NEW)
     bench.sh(f"install new {mount / 'etc/app.conf'}")
     assert config.zk.get("/etc/app.conf")[1].czxid > config.before.czxid
-    assert [kind for kind, _ in config.changes()] == ["delete", "create", "setData"]
+    assert [kind for kind, _ in config.changes()] == ["delete", "create", "setData", "setData", "setData"]
 
 
 @pytest.mark.parametrize("tool", ["cat $OLDPWD/new > app.conf", "cp $OLDPWD/new app.conf"])

@@ -190,12 +190,14 @@ def test_giving_up_an_exclusive_lock_stores_writes_and_mapped_pages(mount, zk, r
 def test_appended_lines_are_tried_again_after_a_refusal(mount, zk):
     zk.create("/log", b"", acl=[make_acl("world", "anyone", all=True)])
     with open(mount / "log", "ab", buffering=0) as log:
+        log.write(b"first\n")
+        os.fsync(log)
         mount.sync()  # so that only the refusal tells the mount of the new ACL
         zk.set_acls("/log", [make_acl("world", "anyone", read=True, admin=True)])
         log.write(b"line\n")
         wait_for("the mount was refused", lambda: not os.stat(mount / "log").st_mode & 0o200)
         zk.set_acls("/log", [make_acl("world", "anyone", all=True)])
-        wait_for("the line is stored", lambda: zk.get("/log")[0] == b"line\n")
+        wait_for("the line is stored", lambda: zk.get("/log")[0] == b"first\nline\n")
 
 
 @pytest.mark.settings("host")

@@ -17,8 +17,8 @@ static void test_a_part_of_a_new_file_is_not_its_first_value(void **state)
     pass_time();
     expect_silence();
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true, .file.flags = O_WRONLY });
-    assert_int_equal(next_question()->len, 0);
-    answer_rc("create /n", ZNOAUTH);
+    assert_int_equal(next_question()->steps[0].len, 0);
+    answer_rc("multi /n", ZNOAUTH);
 }
 
 /* As after another client has created the directory again. */
@@ -47,7 +47,7 @@ static void expect_a_listed_directory_to_refuse_the_open(const char *name)
     for (struct zk_request *a; reply == NO_REPLY && (a = next_question()) != NULL;) {
         const struct String_vector below = { 1, (char *[]){ (char[]){ "x" } } };
         answer_request(a,
-                       &(struct zkc_result){ .rc = a->kind == ZK_REQUEST_CREATE ? ZNODEEXISTS : ZOK,
+                       &(struct zkc_result){ .rc = a->kind == ZK_REQUEST_MULTI ? ZNODEEXISTS : ZOK,
                                              .stat = &dir,
                                              .value_len = -1,
                                              .names = &below,
@@ -362,7 +362,7 @@ static void test_an_open_new_file_does_not_hide_the_znode_of_another_client(void
         (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
     answer_names("names /", &root, "f,n");
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true });
-    answer_rc("create /n", ZNODEEXISTS);
+    answer_rc("multi /n", ZNODEEXISTS);
     answer_reads(&theirs, "theirs");
     drain_notifier();
     call_on(OP_READ, ino, replied.file, NULL);
@@ -373,7 +373,7 @@ static void test_a_write_that_fails_during_the_create_fails_the_close(void **sta
 {
     (void)state;
     uint64_t ino;
-    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9, .version = UNFINISHED_VERSION };
     const struct fuse_file_info fi = create(FUSE_ROOT_ID, "n", &ino);
     call_on(OP_WRITE, ino, fi, "half");
     call((struct op){ .kind = OP_OPEN, .ino = ino, .has_file = true, .file.flags = O_WRONLY });
@@ -385,7 +385,7 @@ static void test_a_write_that_fails_during_the_create_fails_the_close(void **sta
                       .size = 1,
                       .offset = INT32_MAX });
     assert_int_equal(reply, EFBIG);
-    answer_stat("create /n", &empty);
+    answer_marked("multi /n", &empty);
     answer_reads(&empty, "");
     call_on(OP_FLUSH, ino, fi, NULL);
     assert_int_equal(reply, EFBIG);

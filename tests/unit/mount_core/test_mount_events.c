@@ -85,7 +85,7 @@ static void test_a_creation_that_is_found_again_raises_no_event(void **state)
 {
     (void)state;
     const struct Stat root = { .czxid = 1, .mzxid = 1, .pzxid = 9, .numChildren = 2 };
-    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9 };
+    const struct Stat empty = { .czxid = 9, .mzxid = 9, .pzxid = 9, .version = UNFINISHED_VERSION };
     call((struct op){ .kind = OP_CREATE,
                       .ino = FUSE_ROOT_ID,
                       .name = "g",
@@ -94,7 +94,7 @@ static void test_a_creation_that_is_found_again_raises_no_event(void **state)
                       .file.flags = O_WRONLY | O_CREAT | O_SYNC });
     run_notifier(
         (struct mount_event){ .kind = MOUNT_ON_WATCH, .type = ZOO_CHILD_EVENT, .path = "/" });
-    answer_rc("create /g", ZCONNECTIONLOSS);
+    answer_rc("multi /g", ZCONNECTIONLOSS);
     answer_names("names /", &root, "f,g");
     answer_stat("stat /g", &empty);
     answer_stat("stat /g", &empty);

@@ -76,7 +76,7 @@ static void test_znode_of_a_file_that_ends_during_its_create_is_deleted(void **s
 /* Returns an appender of a scratch file with one line, whose create is in flight. */
 static struct open_file begin_scratch_create(void)
 {
-    struct open_file f = open_name("f.tmp", APPEND | O_EXCL);
+    struct open_file f = open_name("f~", APPEND | O_EXCL);
     write_text(&f, "one\n");
     now_ms += 60000;
     pass_time();
@@ -91,7 +91,7 @@ static void test_line_that_is_appended_during_a_scratch_files_create_is_stored_o
     call_write(&f, "two\n", 4);
     serve_all();
     serve_timers();
-    assert_stored("/f.tmp", "one\ntwo\n");
+    assert_stored("/f~", "one\ntwo\n");
 }
 
 static void test_write_that_fails_during_a_scratch_files_create_stores_no_part(void **state)
@@ -104,7 +104,7 @@ static void test_write_that_fails_during_a_scratch_files_create_stores_no_part(v
     serve_all();
     assert_int_equal(close_file(&f), EFBIG);
     serve_timers();
-    assert_stored("/f.tmp", "one\n");
+    assert_stored("/f~", "one\n");
 }
 
 /* ---- failed writes ----------------------------------------------------------------------------------------------------- */
@@ -128,11 +128,11 @@ static void test_new_file_has_no_znode_after_a_failed_write(void **state)
 static void test_scratch_file_is_not_renamed_after_a_failed_append(void **state)
 {
     (void)state;
-    struct open_file f = open_name("f.tmp", APPEND | O_EXCL);
+    struct open_file f = open_name("f~", APPEND | O_EXCL);
     write_text(&f, "part");
     write_too_much(&f);
     assert_int_equal(close_file(&f), EFBIG);
-    assert_int_equal(rename_name("f.tmp", "f"), EFBIG);
+    assert_int_equal(rename_name("f~", "f"), EFBIG);
 }
 
 static void test_append_does_not_mend_the_hole_of_another_writer(void **state)
@@ -363,7 +363,7 @@ static void test_call_that_needs_a_new_log_fails_with_its_create(void **state)
     (void)state;
     lose_new_log(false);
     call((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "log" });
-    fail_request(serve_until(ZK_REQUEST_CREATE), ZKC_OFFLINE);
+    fail_request(serve_until(ZK_REQUEST_MULTI), ZKC_OFFLINE);
     assert_int_equal(reply, EHOSTDOWN);
     expect_silence();
 }

@@ -102,11 +102,11 @@ static struct open_file open_kind(const struct sequence *s)
         znode_put("/f", "");
     }
     if (s->kind == SCRATCH) {
-        const struct open_file made = open_name("f.tmp", O_WRONLY | O_CREAT | O_EXCL);
+        const struct open_file made = open_name("f~", O_WRONLY | O_CREAT | O_EXCL);
         assert_int_equal(close_file(&made), 0);
     }
-    const struct open_file f = open_name(s->kind == SCRATCH ? "f.tmp" : "f",
-                                         s->kind == EXCLUSIVE ? flags | O_EXCL : flags);
+    const struct open_file f =
+        open_name(s->kind == SCRATCH ? "f~" : "f", s->kind == EXCLUSIVE ? flags | O_EXCL : flags);
     if (s->kind == UNLINKED) {
         assert_int_equal(
             perform((struct op){ .kind = OP_UNLINK, .ino = FUSE_ROOT_ID, .name = "f" }), 0);
@@ -154,7 +154,7 @@ static bool is_equal(const struct bytes *expected, const char *data, size_t len)
 static void expect_stored(const struct model *m, bool must_exist)
 {
     const struct sequence *s = m->sequence;
-    const struct znode *z = znode_find(s->kind == SCRATCH ? "/f.tmp" : "/f");
+    const struct znode *z = znode_find(s->kind == SCRATCH ? "/f~" : "/f");
     if (s->kind == UNLINKED) {
         expect(s, !z, "znode");
     } else if (z) {

@@ -43,7 +43,7 @@ bool process_each_descriptor(pid_t pid, int most, process_descriptor_fn see, voi
     return see(arg, FIRST_FD, "/f") && see(arg, LAST_FD, "/f");
 }
 
-/* Only descriptor_has_writer uses these. */
+/* Only descriptor_find_writers uses these. */
 bool process_is_alive(pid_t pid)
 {
     return pid == THREAD;
