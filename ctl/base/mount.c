@@ -14,6 +14,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "common/unfinished_mark.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/program.h"
@@ -63,6 +64,23 @@ int mount_open_stored(const char *path, int flags)
         }
     }
     return -ESTALE;
+}
+
+int mount_check_finished(const char *path)
+{
+    enum { VERSION, CZXID, MZXID, OWNER, LENGTH, FIELDS };
+    /* The length comes last, so that it reveals a save during these reads. */
+    static const char *const names[FIELDS] = { "version", "czxid", "mzxid", "ephemeralOwner",
+                                               "dataLength" };
+    int64_t stat[FIELDS] = { 0 };
+    for (int i = 0; i < FIELDS; i++) {
+        int err = mount_read_number(path, names[i], &stat[i]);
+        if (err || stat[VERSION] < UNFINISHED_VERSION || stat[VERSION] > UNFINISHED_VERSION + 1) {
+            return err;
+        }
+    }
+    bool is_marked = !stat[OWNER] && unfinished_mark_is(stat[VERSION], stat[CZXID], stat[MZXID]);
+    return is_marked || stat[LENGTH] > 0 ? -CTL_EUNFINISHED : 0;
 }
 
 int mount_check(const char *path)

@@ -47,6 +47,9 @@ int mount_undo_if_denied(const char *path, int err);
  * a scratch file.
  */
 int mount_open_stored(const char *path, int flags);
+/* Checks a file that has just been found empty. Returns -CTL_EUNFINISHED if its writer had not
+ * closed it yet (common/unfinished_mark.h), and otherwise 0 or another -errno. */
+int mount_check_finished(const char *path);
 /* The name of the control directory: $ZKFS_CONTROL_NAME or ".zk". */
 const char *mount_control_name(void);
 /* Opens DIR/.zk/NAME, or DIR/.zk/KIND/NAME. Returns the descriptor or -errno. */

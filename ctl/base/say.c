@@ -114,6 +114,9 @@ const char *say_reason(int err)
         return "the mount does not store modes; --mode needs a mount with -o posix";
     case CTL_ECHANGING:
         return "the directory changes faster than it can be read as one version";
+    case CTL_EUNFINISHED:
+        return "the file is new, and its writer has not closed it yet; if the writer has failed, "
+               "save or delete the file";
     case CTL_ECONFINED:
         return "something is mounted below the directory or its parent, or the mount's daemon "
                "cannot see this process in /proc; the daemon's log says which";
