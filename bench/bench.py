@@ -6,7 +6,7 @@ one machine. Absolute numbers mean little, the ratio in one run does: rounds alt
 that a busy moment hits all.
 
     bench.py [--out FOLDER] [--busy] [PART ...]     parts: server crowds readers capacity writes metrics mounts walks trips
-                                                    fleet sizing eviction follow rollout publish directories locks secured
+                                                    saves fleet sizing eviction follow rollout publish directories locks secured
                                                     parallel shells tree ensembles outages;
                                                     all without one
 
@@ -42,6 +42,7 @@ from programs import apache_version, exit_status, scratch_bench
 from publish import bench_publish
 from report import write_report
 from rollout import bench_parallel, bench_rollout
+from saves import bench_saves
 from secured import bench_secured
 from shells import bench_shells
 from sizing import bench_sizing
@@ -101,6 +102,7 @@ PARTS = {
     "mounts": on_servers(packaged, bench_mounts),
     "walks": on_servers(packaged, bench_walks),
     "trips": bench_trips,
+    "saves": bench_saves,
     "fleet": on_servers(packaged, bench_fleet),
     "sizing": bench_sizing,
     "eviction": bench_eviction,

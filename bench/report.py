@@ -186,6 +186,11 @@ def walks_text(walks):
     return table(["20,000 znodes", "requests a znode", "kB", "watches left", "ms"], rows)
 
 
+def saves_text(saves):
+    rows = [[title, row["round_trips"], f"{row['requests']:.1f}"] for title, row in saves.items()]
+    return table(["command", "sequential round trips of one", "requests of each in a loop"], rows)
+
+
 def trips_text(trips):
     def cell(figures):
         return f"{figures['round_trips']:,} / {figures['ms']:,}" if figures else ""
@@ -281,6 +286,7 @@ SECTIONS = [
     ("mounts", "The mount", mounts_text),
     ("walks", "Walks through a mount", walks_text),
     ("trips", "Across a network", trips_text),
+    ("saves", "Saves by a shell", saves_text),
     ("fleet", "A hundred mounts", fleet_text),
     ("sizing", "Large mounts", sizing_text),
     ("eviction", "Memory after an eviction", eviction_text),
