@@ -78,7 +78,7 @@ def test_follower_installs_no_part_of_a_new_file(ctl, mount, zk, flags):
     (mount / "etc").mkdir()
     with unfinished(mount / "etc/conf", flags):
         follower = ctl.start("follow", mount / "etc/conf", *FAST, "--", "sh", "-c", "cat >>got")
-        await_log(follower, "applied" if flags == os.O_EXCL else "No such file")
+        await_log(follower, "has not closed it yet" if flags == os.O_EXCL else "No such file")
         assert ctl.lines("got") == []
         assert bool(zk.exists("/etc/conf")) == (flags == os.O_EXCL)
     ctl.await_lines("got", ["first", "last"])

@@ -48,7 +48,7 @@ ELSEWHERE = {
     **dict.fromkeys(
         ["zkfsctl lock /mnt/zk/nightly -- ./nightly-job  ", "zkfsctl publish new.conf /mnt/zk/web.conf",
          "zkserver export --before-delete /app/db >", "systemctl reload zkfs@mnt-zk  ",
-         "mkdir -p /mnt/zk && mount", "ls -l /mnt/zk  ", "umount /mnt/zk"],
+         "inotifywait -m -e close_write,moved_to /mnt/zk  ", "mkdir -p /mnt/zk && mount", "ls -l /mnt/zk  ", "umount /mnt/zk"],
         ("tests/e2e/docs/test_deploy.py", 'read_blocks("README.md")'),
     ),
     **dict.fromkeys(

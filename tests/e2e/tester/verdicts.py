@@ -180,7 +180,7 @@ EXCUSES = [
     Excuse(
         "exclusive-create-is-empty-first",
         "mount/semantics.md",
-        "the mount creates an empty file first if the program opens the file with O_EXCL, as `cp` does for a new name",
+        "as for `cp` to a new name, it is empty at first",
         lambda f: polled_empty(f, creates_exclusively),
     ),
     Excuse(
