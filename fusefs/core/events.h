@@ -71,6 +71,7 @@ struct op {
     pid_t thread;
     uid_t uid; /* the caller's file system user and group */
     gid_t gid;
+    mode_t umask;   /* the caller's, if the operation creates a file */
     bool is_helper; /* the caller is the helper process that raises inotify events */
     /* The value that the inode's invalidation counter (mount_time.notifications) had when the
      * request arrived. */

@@ -64,6 +64,11 @@ bool names_may_be_claim(const char *name)
     return names_match("*.tmp", name, false);
 }
 
+bool names_may_be_random(const char *name)
+{
+    return names_match("*??????.tmp", name, false);
+}
+
 bool names_is_edited_copy(const char *name)
 {
     return names_match("sed??????:XX??????", name, true);

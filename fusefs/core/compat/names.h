@@ -53,6 +53,9 @@ bool names_may_be_backup(const char *name, const char *original);
 /* Workers in a spool directory: a rename to *.tmp may claim a job, and only one host may win. */
 bool names_may_be_claim(const char *name);
 
+/* mkstemps(3) and its likes: at least six random characters come before the suffix. */
+bool names_may_be_random(const char *name);
+
 /* sed, perl: the new contents of an in-place edit. Beside this file, a rename to *.tmp is a backup and not a claim. */
 bool names_is_edited_copy(const char *name);
 

@@ -4,6 +4,7 @@ import errno
 import fcntl
 import os
 import signal
+import tempfile
 
 import pytest
 from kazoo.security import make_acl
@@ -163,3 +164,21 @@ def test_exclusive_tmp_file_gets_the_acl_of_the_file_that_it_may_replace(bench, 
     assert (zk.get("/key.tmp")[0], zk.get_acls("/key.tmp")[0]) == (b"secret", private)
     os.rename(here / "key.tmp", here / "key")
     assert (zk.get("/key")[0], zk.get_acls("/key")[0]) == (b"secret", private)
+
+
+def test_private_file_of_mkstemp_is_never_stored_under_its_own_name(here, zk):
+    """Its name does not tell which file it will replace."""
+    zk.create("/key", b"old", acl=[make_acl("ip", "127.0.0.1", all=True)])
+    here.shows("key")
+    changes = zk.exists("/").cversion
+    fd, name = tempfile.mkstemp(suffix=".tmp", dir=here.path)
+    os.write(fd, b"secret")
+    os.replace(name, here / "key")
+    os.close(fd)
+    assert (zk.get("/key")[0], zk.exists("/").cversion) == (b"secret", changes)
+
+
+def test_claim_under_a_strict_umask_excludes_other_hosts(bench, here, there):
+    claim = "umask 077; set -C; exec 3>{}/nightly-job.tmp"
+    script = f"{claim.format(here.path)}; ({claim.format(there.path)})"
+    assert "exist" in bench.run(["bash", "-c", script], check=False).stderr
