@@ -8,7 +8,7 @@ from typing import Any
 from harness.bench import Bench
 from harness.latency import Relay
 from harness.mounts import Mount
-from harness.servers import Server
+from harness.servers import Server, mntr
 from programs import say
 from trips import creates, send, shell
 
@@ -33,13 +33,17 @@ def repeat(command: str, source: Path, first: int, count: int) -> str:
     return f'source="{source}"; i={first}; while [ $i -lt {first + count} ]; do {command}; i=$((i + 1)); done'
 
 
-def count_requests(mount: Mount, folder: str, script: str) -> int:
-    """Includes the reads that renew watches afterwards, and leaves out the one request of each sync."""
+def count_requests(server: Server, mount: Mount, folder: str, script: str) -> int:
+    """Includes the reads that renew watches afterwards."""
+
+    def count(job: str) -> int:
+        before = int(mntr(server)["zk_packets_received"])
+        shell(job, mount / folder)
+        mount.sync()
+        return int(mntr(server)["zk_packets_received"]) - before
+
     mount.sync()
-    before = mount.requests()
-    shell(script, mount / folder)
-    mount.sync()
-    return int(mount.requests() - before - 1)
+    return count(script) - count("true")
 
 
 def measure(bench: Bench, server: Server, folder: str, command: str) -> dict[str, float]:
@@ -57,7 +61,7 @@ def measure(bench: Bench, server: Server, folder: str, command: str) -> dict[str
     mount = Mount(bench, server.hosts).start()
     try:
         shell(f"ls -l; cat f; {repeat(command, source, 2, 1)}", mount / folder)
-        requests = count_requests(mount, folder, repeat(command, source, 3, LOOPS))
+        requests = count_requests(server, mount, folder, repeat(command, source, 3, LOOPS))
     finally:
         mount.unmount()
     return {"round_trips": single.round_trips, "requests": round(requests / LOOPS, 1)}

@@ -273,7 +273,7 @@ static bool defers(struct request *r, const struct op *op, struct question q, co
         if (q.handle) {
             handle_ref(q.handle);
         }
-        fetch_perms(core, q.node, on_acl, c);
+        fetch_synced_perms(core, q.node, on_acl, c);
         ask_for_room(c);
         decide(c);
     }

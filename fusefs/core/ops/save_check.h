@@ -7,7 +7,8 @@
  * server once for each open file whether the file can be stored, and fails the open or the first
  * write if it cannot. That catches a silent server, a changed ACL and a hard quota.
  *
- * The question is a getACL, which is sent together with the reads of read/quota.h. A rewrite or a
+ * The question is a getACL, which is sent together with the reads of read/quota.h. A sync precedes
+ * it, because a follower that has lost its leader still serves reads for a while. A rewrite or a
  * new file reuses a very recent answer for the same znode, unless a quota can apply. An append
  * always asks, because a lost line would go unnoticed. A later write asks again only if it outgrows
  * the quota's room, and an outage does not fail it.

@@ -38,6 +38,8 @@ void fetch_value(struct core *core, struct inode *inode, done_fn done, void *arg
 /* Reads only the znode's ACL, from which the mode bits are derived. Concurrent callers share one
  * request. */
 void fetch_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
+/* Works like fetch_perms, but shares no request, and ends only when the leader has replied too. */
+void fetch_synced_perms(struct core *core, struct inode *inode, done_fn done, void *arg);
 /* Returns true if a request of fetch_perms is in flight for the inode. */
 bool fetch_is_reading_perms(const struct inode *inode);
 

@@ -87,6 +87,7 @@ void fetch_request_value(struct fetch_read *r);
 void fetch_request_stat(struct fetch_read *r);
 void fetch_request_children(struct fetch_read *r);
 void fetch_request_perms(struct fetch_read *r);
+void fetch_request_synced_perms(struct fetch_read *r);
 
 /* Sends the reads that the plan lists, as part of the batch, or in the background if batch is NULL.
  * Returns the read of the znode's data, or NULL if the plan has none. */

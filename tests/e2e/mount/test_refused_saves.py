@@ -9,6 +9,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk
 from harness.bench import DROPPED_SAVE, QUOTA_LINE, ZKCLI
+from harness.ensemble import freeze
 from harness.files import fails_with
 from harness.servers import NEVER_MS
 from harness.takeover import PATIENT, replace
@@ -134,6 +135,22 @@ def test_silent_server_fails_the_command(bench, tap, new_mount, zk, command):
     assert bench.run(["dash", "-c", command], cwd=mount.path, check=False).returncode != 0
     tap.release()
     assert_unchanged(mount, zk)
+
+
+@pytest.mark.parametrize("kind", ["zkserver", "apache"])
+def test_follower_that_has_lost_its_leader_fails_the_command(bench, new_ensemble, new_mount, kind):
+    """The follower does not notice within the test, and goes on serving reads."""
+    ensemble = new_ensemble([kind] * 3, syncLimit=10_000, maxSessionTimeout=NEVER_MS).start()
+    follower, other = ensemble.followers()
+    silent = [ensemble.leader(), other]
+    mount = new_mount(hosts=follower.hosts, options=[LONG_SESSION, SHORT_TIMEOUT, "no_follow_members"])
+    mount.write("f", b"old\n")
+    freeze(*silent)
+    try:
+        assert bench.run(["dash", "-c", "echo new >>f"], cwd=mount.path, check=False).returncode != 0
+    finally:
+        for server in silent:
+            server.process.signal(signal.SIGCONT)
 
 
 def test_open_log_does_not_wait_for_a_silent_server(tap, new_mount, zk):
