@@ -24,7 +24,8 @@ static const struct {
                         "the znode was deleted, or a new file or directory has replaced it" },
     [CAUSE_DENIED] = { "denied", "an ACL or a mode denies access, or the ensemble refuses the "
                                  "mount's login" },
-    [CAUSE_INCOMPLETE] = { "incomplete", "an earlier write or save of the file has failed" },
+    [CAUSE_INCOMPLETE] = { "incomplete",
+                           "an earlier write or save of the file has failed, or is unfinished" },
     [CAUSE_INTERRUPTED] = { "interrupted", "a signal or a takeover interrupted the call" },
     [CAUSE_INVALID] = { "invalid", "a name, a flag or an ACL is not valid" },
     [CAUSE_LOCK_DIRECTORY] = { "lock_directory", "the save was refused when its lock directory was "

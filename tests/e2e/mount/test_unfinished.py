@@ -182,3 +182,16 @@ def test_claim_under_a_strict_umask_excludes_other_hosts(bench, here, there):
     claim = "umask 077; set -C; exec 3>{}/nightly-job.tmp"
     script = f"{claim.format(here.path)}; ({claim.format(there.path)})"
     assert "exist" in bench.run(["bash", "-c", script], check=False).stderr
+
+
+def test_unfinished_copy_of_another_host_replaces_no_value(bench, here, there, zk):
+    here.write("f", b"old")
+    copy, pipe = start_copy(bench, there, "f.tmp")
+    with pipe:
+        here.shows("f.tmp")
+        fails_with(errno.EBUSY, os.replace, here / "f.tmp", here / "f")
+        assert zk.get("/f")[0] == b"old"
+        pipe.write(b"new")
+    assert copy.wait() == 0
+    os.replace(here / "f.tmp", here / "f")
+    assert zk.get("/f")[0] == b"new"
