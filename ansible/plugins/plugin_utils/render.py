@@ -52,7 +52,8 @@ def render_mount(host: Host, login: str, servers: str, connection: str, password
     options = [connection]
     # With auth::cdrwa, a large change could keep Apache's server from restarting, so the ACL names each id.
     options += [f"acl={id_}:{permissions}" for name, permissions in ACL_OF_MOUNT[login].items() for id_ in passwords.list_ids(name)]
-    options += ["allow_other", f"gid={gid}", "umask=007" if login == "writer" else "umask=027"]
+    # zkfs_packages may hold the last release, which needs direct_io, and refuses a takeover that drops it.
+    options += ["allow_other", f"gid={gid}", "umask=007" if login == "writer" else "umask=027", "direct_io"]
     if login == "follower" and host.follows:
         # A cache of the whole subtree would make every host read the reports and histories of every rollout.
         sources = ":".join(sorted({f"/{follow.source}" for follow in host.follows}))
