@@ -109,6 +109,7 @@ def test_a_test_plays_each_section_of_the_guide():
         ("auth.client.enabled=true,auth.client.existingSecret=a,auth.client.existingSecretClientUserKey=b", "at least two"),
         ("backup.keep=0", "/backup/keep"),
         ("backup.keep=null", "backup.keep is null"),
+        ("mount.acl={sasl:zkfs:cdrwa},mount.loginSecret=login", "need auth.client.enabled"),
         ("tls=null", "tls is null"),
         ("setNamespace=false", "remove it or set it to true"),
         ("networkPolicy.enabled=true,networkPolicy.allowExternal=false", "must admit the nodes"),

@@ -34,6 +34,12 @@
   {{- end }}
 {{- end }}
 
+{{- /* Servers without logins refuse such an ACL, so the mount could create nothing. */}}
+{{- $namesUsers := and $mount.enabled (contains "sasl:" (join "," $mount.acl)) (not (include "zkfs.hasOption" (list . "acl"))) }}
+{{- if and $namesUsers $server.enabled (not $client.enabled) }}
+  {{- fail "mount.acl names sasl: users, which need auth.client.enabled; for another login, set mount.acl={auth::cdrwa}" }}
+{{- end }}
+
 {{- $readsUser := and $client.enabled $client.existingSecretClientUserKey }}
 {{- $logins := and $readsUser (lookup "v1" "Secret" .Release.Namespace $client.existingSecret) }}
 {{- $secondUser := "see \"Add the second user\" in docs/reference/chart.md" }}
