@@ -91,7 +91,7 @@ fi
 systemctl list-units --state=active --plain --no-legend --full 'zkfs@*.service' | while read -r unit _; do
     if ! systemctl reload "$unit" 2>/dev/null; then
         printf '%%s\n' "zkfs: $unit was not handed over to the new version; journalctl -u '$unit' has the cause." \
-            "zkfs: To upgrade it, run systemctl restart '$unit' when no program uses the mount." >&2
+            "zkfs: If it names a line of the settings, correct that and reload. Otherwise run systemctl restart '$unit' when no program uses the mount." >&2
     fi
 done
 [ -e /usr/local/lib/systemd/system/zkserver.service ] || systemctl try-restart zkserver.service || true

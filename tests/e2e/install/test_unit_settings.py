@@ -2,6 +2,8 @@
 """zkfs@.service refuses a settings file that has any line but its two settings and comments."""
 import re
 
+import pytest
+
 from harness.bench import REPO
 
 GOOD = "ZKFS_OPTIONS=allow_other\nZKFS_HOSTS=zk1"
@@ -45,3 +47,10 @@ def test_comment_at_the_end_of_a_line_is_refused(bench):
     for line in ("OPTIONS=scratch=#*#:.#*", 'OPTIONS="log_file=/a #1"', "OPTIONS='log_file=/a #1'", "OPTIONS=log_file=/a\\ #1", "HOSTS=zk1/a#b"):
         done = check(bench, f"# a comment\nZKFS_{line}")
         assert (done.returncode, done.stderr) == (0, ""), line
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le"])
+def test_utf16_is_refused_with_its_cause(bench, encoding):
+    bench.path("conf").write_text(f"{GOOD}\n", encoding=encoding)
+    done = check(bench, None)
+    assert done.returncode == 1 and "save it as UTF-8" in done.stderr
