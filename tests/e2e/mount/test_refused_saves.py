@@ -16,7 +16,7 @@ from harness.takeover import PATIENT, replace
 from harness.timeouts import LONG_SESSION, SHORT_TIMEOUT
 from harness.waiting import wait_for
 
-pytestmark = [pytest.mark.own_server(enforceQuota="true", maxSessionTimeout=NEVER_MS), pytest.mark.old_kernel]
+pytestmark = pytest.mark.own_server(enforceQuota="true", maxSessionTimeout=NEVER_MS)
 
 LARGE = "x" * 40
 SAVES = [f"echo {LARGE} >q/f", f"echo {LARGE} >>q/f", f"echo {LARGE} >q/new", f"/bin/echo {LARGE} >q/f", f"echo {LARGE} | cat >q/f"]
@@ -58,6 +58,7 @@ def test_hard_quota_fails_the_command(bench, mount, zk, set_quota):
     assert zk.get("/q/f")[0] == b"fits\n"
 
 
+@pytest.mark.old_kernel
 def test_full_count_fails_a_new_file_and_no_rewrite(bench, mount, zk, set_quota):
     set_quota("-N", "2")
     for command in "echo x >q/new", ": >q/new", "touch q/new":
@@ -77,6 +78,7 @@ def test_quota_above_the_mounted_subtree_fails_the_command(bench, server, new_mo
     assert zk.get(f"{chroot}/f")[0] == b"old\n"
 
 
+@pytest.mark.old_kernel
 def test_write_that_outgrows_the_quota_fails_and_stores_nothing(mount, zk, set_quota):
     set_quota("-B", "30")
     fd = os.open(mount / "q/f", os.O_WRONLY | os.O_TRUNC)
@@ -137,10 +139,9 @@ def test_silent_server_fails_the_command(bench, tap, new_mount, zk, command):
     assert_unchanged(mount, zk)
 
 
-@pytest.mark.parametrize("kind", ["zkserver", "apache"])
-def test_follower_that_has_lost_its_leader_fails_the_command(bench, new_ensemble, new_mount, kind):
+def test_follower_that_has_lost_its_leader_fails_the_command(bench, new_ensemble, new_mount, server_kind):
     """The follower does not notice within the test, and goes on serving reads."""
-    ensemble = new_ensemble([kind] * 3, syncLimit=10_000, maxSessionTimeout=NEVER_MS).start()
+    ensemble = new_ensemble([server_kind] * 3, syncLimit=10_000, maxSessionTimeout=NEVER_MS).start()
     follower, other = ensemble.followers()
     silent = [ensemble.leader(), other]
     mount = new_mount(hosts=follower.hosts, options=[LONG_SESSION, SHORT_TIMEOUT, "no_follow_members"])
@@ -163,6 +164,7 @@ def test_open_log_does_not_wait_for_a_silent_server(tap, new_mount, zk):
     assert zk.get("/q/f")[0] == b"old\na\nb\n"
 
 
+@pytest.mark.old_kernel
 def test_signal_does_not_interrupt_the_check_of_a_write(bench, tap, new_mount, zk):
     """A shell leaves out the bytes of a write that fails with EINTR."""
     mount = new_mount(hosts=tap.hosts, options=PATIENT)

@@ -8,8 +8,6 @@ from harness.servers import NEVER_MS
 from harness.takeover import PATIENT, replace
 from harness.waiting import wait_for
 
-pytestmark = pytest.mark.old_kernel
-
 WHOLE = b"first\nlast\n"
 # Each one closes a copy of the descriptor of f between the two lines.
 INTERLUDES = ["echo warning >&2", "true >/dev/null", "x=$(echo y)", "echo y | cat >/dev/null", "{ :; } 2>&1 >/dev/null"]
@@ -21,6 +19,7 @@ def state(zk):
 
 
 @pytest.mark.apache_ci
+@pytest.mark.old_kernel
 @pytest.mark.parametrize("shell", ["bash", "dash"])
 @pytest.mark.parametrize("command", ["./generate >f", "./generate >f 2>&1", "{ . ./generate; } >f", "exec >f; . ./generate"])
 def test_output_of_a_script_is_stored_once(bench, mount, zk, shell, command):

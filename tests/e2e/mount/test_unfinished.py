@@ -14,7 +14,7 @@ from harness.servers import NEVER_MS
 from harness.takeover import PATIENT, replace
 from harness.waiting import wait_for
 
-pytestmark = [pytest.mark.own_server(maxSessionTimeout=NEVER_MS), pytest.mark.old_kernel]
+pytestmark = pytest.mark.own_server(maxSessionTimeout=NEVER_MS)
 
 EVENTS = ["create", "close_write", "move", "delete"]
 CREATE, CLOSE_WRITE = "CREATE", "CLOSE,CLOSE_WRITE"
@@ -50,6 +50,7 @@ def start_copy(bench, mount, name):
 @pytest.mark.watches
 @pytest.mark.apache_ci
 @pytest.mark.apache_old
+@pytest.mark.old_kernel
 @pytest.mark.parametrize("contents", [b"contents", b""])
 def test_copy_raises_one_close_write_when_it_has_ended(bench, here, there, contents):
     watcher = there.watch("", events=EVENTS)
@@ -106,6 +107,7 @@ def test_empty_file_that_is_closed_in_an_outage_is_announced_afterwards(tap, new
     watcher.wait("flag", "CLOSE_WRITE")
 
 
+@pytest.mark.old_kernel
 def test_flag_files_and_empty_znodes_of_other_clients_are_not_delayed(bench, here, there, zk):
     watcher = there.watch("", events=EVENTS)
     bench.sh("touch touched; : >emptied; set -C; : >exclusive", cwd=here.path)
@@ -178,6 +180,7 @@ def test_private_file_of_mkstemp_is_never_stored_under_its_own_name(here, zk):
     assert (zk.get("/key")[0], zk.exists("/").cversion) == (b"secret", changes)
 
 
+@pytest.mark.old_kernel
 def test_claim_under_a_strict_umask_excludes_other_hosts(bench, here, there):
     claim = "umask 077; set -C; exec 3>{}/nightly-job.tmp"
     script = f"{claim.format(here.path)}; ({claim.format(there.path)})"
