@@ -57,7 +57,7 @@ void failed_save_note_refused(struct handle *h, struct failure failure)
 {
     handle_fail(h, failure);
     dirty_note(&h->dirty);
-    if (!memfile_is(h->inode) && h->node->stat.dataLength == 0) {
+    if (!h->writer.appends && !memfile_is(h->inode) && h->node->stat.dataLength == 0) {
         set_mark(h->node, failure.err);
     }
 }

@@ -191,7 +191,8 @@ void unfinished_finish_if_closed(struct core *core, struct inode *inode)
 void unfinished_note_released(const struct handle *h)
 {
     if (inode_local(h->inode)->finish == FINISH_DUE && has_saved(h)) {
-        inode_need_local(h->inode)->finish = FINISH_NONE;
+        inode_need_local(h->inode)->finish = FINISH_LEFT;
+        dirty_note(&h->inode->dirty);
     }
     unfinished_finish_if_closed(h->core, h->inode);
 }

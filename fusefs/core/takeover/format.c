@@ -277,8 +277,10 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (record_number(r, posix_passes_doubt_on(inode)) && !r->log) {
         inode->metadata.kernel = KERNEL_MODE_INHERITED;
     }
-    if (record_number(r, inode_local(inode)->finish != FINISH_NONE) && !r->log) {
-        inode_need_local(inode)->finish = FINISH_DUE;
+    enum finish own = inode_local(inode)->finish;
+    int64_t finish = record_number(r, own == FINISH_BEGUN ? FINISH_DUE : own);
+    if (finish != FINISH_NONE && !r->log) {
+        inode_need_local(inode)->finish = finish == FINISH_LEFT ? FINISH_LEFT : FINISH_DUE;
     }
 }
 
