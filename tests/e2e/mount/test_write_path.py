@@ -41,6 +41,7 @@ def test_empty_file_is_stored_at_its_last_close(mount, zk, setting):
 def test_close_reports_a_refused_truncation(bench, mount, zk):
     bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old")
+    mount.announces("f")
     fd = os.open(mount / "f", REPLACE)
     zk.set_acls("/f", READ_ONLY)
     fails_with(errno.EACCES, os.close, fd)
