@@ -9,6 +9,7 @@ import tempfile
 import pytest
 from kazoo.security import make_acl
 
+from harness import rawzk
 from harness.files import fails_with
 from harness.servers import NEVER_MS
 from harness.takeover import PATIENT, replace
@@ -197,4 +198,16 @@ def test_unfinished_copy_of_another_host_replaces_no_value(bench, here, there, z
         pipe.write(b"new")
     assert copy.wait() == 0
     os.replace(here / "f.tmp", here / "f")
+    assert zk.get("/f")[0] == b"new"
+
+
+def test_rename_asks_the_leader_before_it_refuses_an_unfinished_file(bench, tap, new_mount, there, zk):
+    """The copy ends only when the sync is sent, so until then the mount's server seems to lag."""
+    here = new_mount("here", hosts=tap.hosts, options=PATIENT)
+    here.write("f", b"old")
+    with open(there / "f.tmp", "xb", buffering=0) as file:
+        file.write(b"new")
+        here.shows("f.tmp")
+        tap.on_request = lambda asked: asked.op == rawzk.SYNC and file.close()
+        os.replace(here / "f.tmp", here / "f")
     assert zk.get("/f")[0] == b"new"
