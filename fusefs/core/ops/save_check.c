@@ -43,6 +43,7 @@ struct check {
     char *path;            /* owned; the file's path */
     int pending; /* the answers that are missing, and one more while they are being requested */
     int acl_rc;
+    bool is_repeated;
     struct quota_room room;
     unsigned quota_changes; /* zkc_state.quota_changes when the room was asked for */
     int64_t fits;           /* the largest size for which the answer holds */
@@ -194,10 +195,18 @@ static bool may_exceed_quota(struct check *c)
 }
 
 static void ask_for_room(struct check *c);
+static void ask(struct check *c);
 
 static void decide(struct check *c)
 {
     if (--c->pending > 0) {
+        return;
+    }
+    /* A save that times out is read back and sent again, and so outlasts the replacement of a
+     * silent leader. Its check must be as patient. */
+    if (c->acl_rc == ZOPERATIONTIMEOUT && !c->is_repeated) {
+        c->is_repeated = true;
+        ask(c);
         return;
     }
     /* The event of a quota that was set before the question arrives before the answer. */
@@ -240,6 +249,14 @@ static void ask_for_room(struct check *c)
     quota_find_room(core, c->path, on_room, c);
 }
 
+static void ask(struct check *c)
+{
+    c->pending = 2;
+    fetch_synced_perms(c->deferred->r.core, c->asked.node, on_acl, c);
+    ask_for_room(c);
+    decide(c);
+}
+
 static bool has_recent_answer(const struct core *core, const struct question *q, const char *path)
 {
     int64_t confirmed_ms = inode_local(q->node)->confirmed_ms;
@@ -267,15 +284,12 @@ static bool defers(struct request *r, const struct op *op, struct question q, co
         deferred_op_new(r, op, op->kind == OP_WRITE ? REQUEST_STANDS : REQUEST_READS);
     if (deferred) {
         struct check *c = xmalloc(sizeof(*c));
-        *c =
-            (struct check){ .deferred = deferred, .asked = q, .path = xstrdup(path), .pending = 2 };
+        *c = (struct check){ .deferred = deferred, .asked = q, .path = xstrdup(path) };
         inode_ref(q.node);
         if (q.handle) {
             handle_ref(q.handle);
         }
-        fetch_synced_perms(core, q.node, on_acl, c);
-        ask_for_room(c);
-        decide(c);
+        ask(c);
     }
     return true;
 }

@@ -68,7 +68,18 @@ static void test_silent_server_fails_the_open(void **state)
     now_ms += 100;
     call_open(REWRITE);
     answer_rc("acl /f", ZOPERATIONTIMEOUT);
+    answer_rc("acl /f", ZOPERATIONTIMEOUT);
     assert_int_equal(reply, ETIMEDOUT);
+}
+
+static void test_check_outlasts_one_timeout(void **state)
+{
+    (void)state;
+    now_ms += 100;
+    call_open(REWRITE);
+    answer_rc("acl /f", ZOPERATIONTIMEOUT);
+    answer_acl("acl /f", &old);
+    assert_int_equal(reply, 0);
 }
 
 static void test_append_asks_once_even_after_a_recent_answer(void **state)
@@ -116,6 +127,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_rewrite_reuses_an_answer_for_100_ms),
         TEST(test_silent_server_fails_the_open),
+        TEST(test_check_outlasts_one_timeout),
         TEST(test_append_asks_once_even_after_a_recent_answer),
         TEST(test_quota_that_is_set_before_the_answer_is_read),
     };
