@@ -69,6 +69,12 @@ bool names_may_be_random(const char *name)
     return names_match("*??????.tmp", name, false);
 }
 
+bool names_may_be_random_number(const char *name)
+{
+    return names_match("*[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9].tmp", name,
+                       false);
+}
+
 bool names_is_edited_copy(const char *name)
 {
     return names_match("sed??????:XX??????", name, true);

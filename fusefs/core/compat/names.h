@@ -56,6 +56,9 @@ bool names_may_be_claim(const char *name);
 /* mkstemps(3) and its likes: at least six random characters come before the suffix. */
 bool names_may_be_random(const char *name);
 
+/* Java's File.createTempFile: a random number comes before the suffix, whatever the mode. */
+bool names_may_be_random_number(const char *name);
+
 /* sed, perl: the new contents of an in-place edit. Beside this file, a rename to *.tmp is a backup and not a claim. */
 bool names_is_edited_copy(const char *name);
 

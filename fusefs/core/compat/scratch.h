@@ -53,7 +53,7 @@ bool scratch_is_backup(const struct core *core, const struct inode *file, const 
 bool scratch_is_created_by(const struct core *core, const struct op *op);
 
 /* Returns true if this CREATE or MKNOD creates NAME.tmp exclusively. The caller may rely on
- * excluding other hosts, so the file is an ordinary file in spite of its name. A private file of
+ * excluding other hosts, so the file is an ordinary file in spite of its name. A file like those of
  * mkstemp(3) is no claim: it may replace a file with any ACL, so its bytes must stay in memory. */
 bool scratch_is_claim(const struct core *core, const struct op *op);
 /* Returns true if the file is an editor's swap, lock or auto-save file. */

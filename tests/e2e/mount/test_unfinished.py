@@ -169,12 +169,18 @@ def test_exclusive_tmp_file_gets_the_acl_of_the_file_that_it_may_replace(bench, 
     assert (zk.get("/key")[0], zk.get_acls("/key")[0]) == (b"secret", private)
 
 
-def test_private_file_of_mkstemp_is_never_stored_under_its_own_name(here, zk):
+def create_as_java_does(suffix, dir):
+    name = dir / f"key4350718216733290611{suffix}"
+    return os.open(name, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o666), name
+
+
+@pytest.mark.parametrize("create", [tempfile.mkstemp, create_as_java_does])
+def test_private_file_of_mkstemp_is_never_stored_under_its_own_name(here, zk, create):
     """Its name does not tell which file it will replace."""
     zk.create("/key", b"old", acl=[make_acl("ip", "127.0.0.1", all=True)])
     here.shows("key")
     changes = zk.exists("/").cversion
-    fd, name = tempfile.mkstemp(suffix=".tmp", dir=here.path)
+    fd, name = create(suffix=".tmp", dir=here.path)
     os.write(fd, b"secret")
     os.replace(name, here / "key")
     os.close(fd)
