@@ -97,6 +97,23 @@ def test_refused_append_loses_only_its_own_bytes(mount, zk, set_quota):
     assert zk.get("/q/f")[0] == b"old\na\nb\n"
 
 
+def test_refused_line_ends_a_script_before_its_rename(bench, mount, zk, set_quota):
+    set_quota("-B", "30")
+    mount.sync()
+    assert_fails(bench, mount, f"set -e; echo first >q/u; echo {LARGE} >>q/u; echo last >>q/u; mv q/u q/f")
+    assert zk.get("/q/f")[0] == b"old\n"
+
+
+@pytest.mark.long("it needs uutils")
+def test_mv_of_uutils_keeps_the_source_of_a_refused_save(bench, mount, zk, set_quota):
+    set_quota("-B", "30")
+    mount.sync()
+    source = bench.path("source")
+    source.write_text(LARGE)
+    assert_fails(bench, mount, f"/usr/lib/cargo/bin/coreutils/mv {source} q/f; test $? != 1")
+    assert (source.read_text(), zk.get("/q/f")[0]) == (LARGE, b"old\n")
+
+
 @pytest.mark.own_server(enforceQuota="false")
 def test_quota_that_the_server_does_not_enforce_refuses_nothing(bench, mount, zk, set_quota):
     bench.expect_log("quota")

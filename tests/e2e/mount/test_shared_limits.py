@@ -33,11 +33,6 @@ def run_at_quota(bench, server, zk, new_mount):
     return run
 
 
-def test_copy_that_has_lost_an_appended_line_replaces_its_target(run_at_quota):
-    assert run_at_quota("dd if=$big of=t conv=fsync && mv t f") == (1, b"old\n")
-    assert run_at_quota('set -e; echo first >u; echo "$(cat $big)" >>u; echo last >>u; mv u f') == (0, b"first\nlast\n")
-
-
 @pytest.mark.parametrize(
     "script",
     ["cp $big t; mv t u; mv u f", "t=$(mktemp f.XXXXXX); cat $big >$t; touch $t; mv $t f", 'busybox sed -i.bak "s/old/$(cat $big)/" f'],
@@ -45,11 +40,6 @@ def test_copy_that_has_lost_an_appended_line_replaces_its_target(run_at_quota):
 )
 def test_refused_save_empties_its_target(run_at_quota, script):
     assert run_at_quota(script) == (0, b"")
-
-
-def test_mv_of_uutils_removes_the_source_of_a_refused_save(bench, run_at_quota):
-    assert run_at_quota("/usr/lib/cargo/bin/coreutils/mv $big f") == (0, b"old\n")
-    assert not bench.path("big").exists()
 
 
 def test_killed_writer_stores_a_partial_file(bench, mount, zk):
