@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pytest plugin that compares the failures of the last release's tests with expected.txt, which describes the format."""
 import copy
+import errno
+import os
 import re
 from collections import namedtuple
 from pathlib import Path
@@ -54,6 +56,18 @@ def place_of(item, call):
     return str(lines[0] if lines else item.location[1] + 1)
 
 
+def replace_dead_descriptors():
+    """A test that ends early leaves files open on its aborted mount. A later mount can have the same inode numbers, and would take
+    such a descriptor for one of its own."""
+    with open(os.devnull, "rb") as null:
+        for fd in map(int, os.listdir("/proc/self/fd")):
+            try:
+                os.fstatvfs(fd)
+            except OSError as error:
+                if error.errno == errno.ENOTCONN:
+                    os.dup2(null.fileno(), fd, inheritable=False)
+
+
 class Differences:
     def __init__(self, config):
         self.entries = parse(config.getoption("--differences"), upgrade_steps(config.getoption("--changelog")))
@@ -73,6 +87,8 @@ class Differences:
         outcome.force_result(report)
         entry = self.entries.get(self.key_of(item.nodeid))
         has_failed_before = item.nodeid in self.failed
+        if has_failed_before and call.when == "teardown":
+            replace_dead_descriptors()
         if report.failed:
             self.failed.add(item.nodeid)
             place = place_of(item, call)
