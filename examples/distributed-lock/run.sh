@@ -36,7 +36,8 @@ done
 for shell in $shells; do
     wait "$shell"
 done
-cat "$dir/host2/locks/number"
+# Without the lock, host2 could still show the value before host1's last change.
+flock "$dir/host2/locks/number" cat "$dir/host2/locks/number"
 
 # Takes the lock, writes its token, and keeps it.
 keep() {
