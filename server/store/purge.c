@@ -127,22 +127,54 @@ static int64_t count_txns(int64_t after_zxid, int64_t zxid)
     return zxid_epoch(after_zxid) == zxid_epoch(zxid) ? zxid - after_zxid : zxid_counter(zxid);
 }
 
-size_t purge_count_early(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
-                         size_t retain_count, int64_t interval_txns, int64_t now_ms)
+/* Returns 0 if the size cannot be read. */
+static int64_t file_bytes(const struct fsops *fs, const char *dir, const char *name)
 {
-    struct version_list list;
-    int64_t young_zxid;
-    if (txnlog_find_file_at(fs, log_dir, now_ms - PURGE_YOUNG_MS, &young_zxid) != 0 ||
-        version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &list) != 0) {
-        return PURGE_EARLY_MAX;
+    int64_t bytes = 0;
+    char *path = fs_join(dir, name);
+    int fd = fs->open(fs->ctx, path, FS_READ);
+    if (fd >= 0) {
+        bytes = fs->size(fs->ctx, fd, &bytes) == 0 ? bytes : 0;
+        fs->close(fs->ctx, fd);
     }
+    free(path);
+    return bytes;
+}
+
+/* Sums the logs that begin between two snapshots. Each snapshot rolls the log. */
+static int64_t count_log_bytes(const struct fsops *fs, const char *dir,
+                               const struct version_list *logs, int64_t after_zxid, int64_t zxid)
+{
+    int64_t sum = 0;
+    for (size_t i = 0; i < logs->count && logs->files[i].zxid <= zxid; i++) {
+        sum += logs->files[i].zxid > after_zxid ? file_bytes(fs, dir, logs->files[i].name) : 0;
+    }
+    return sum;
+}
+
+size_t purge_count_early(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
+                         size_t retain_count, struct purge_early limits, int64_t now_ms)
+{
+    struct version_list list = { 0 };
+    struct version_list logs = { 0 };
+    int64_t young_zxid = 0;
     size_t early = 0;
-    for (size_t i = list.count; i > 1 && list.count - i < retain_count + early; i--) {
+    if (txnlog_find_file_at(fs, log_dir, now_ms - PURGE_YOUNG_MS, &young_zxid) != 0 ||
+        version_list_read(fs, log_dir, VERSION_LOG, &logs) != 0 ||
+        version_list_read(fs, snapshot_dir, VERSION_SNAPSHOT, &list) != 0) {
+        early = PURGE_EARLY_MAX;
+    }
+    for (size_t i = list.count;
+         early < PURGE_EARLY_MAX && i > 1 && list.count - i < retain_count + early; i--) {
+        int64_t previous = list.files[i - 2].zxid;
         int64_t zxid = list.files[i - 1].zxid;
-        early += zxid >= young_zxid && count_txns(list.files[i - 2].zxid, zxid) < interval_txns;
+        early += zxid >= young_zxid && count_txns(previous, zxid) < limits.txns &&
+                 (limits.log_bytes <= 0 ||
+                  count_log_bytes(fs, log_dir, &logs, previous, zxid) < limits.log_bytes);
     }
     version_list_fini(&list);
-    return early < PURGE_EARLY_MAX ? early : PURGE_EARLY_MAX;
+    version_list_fini(&logs);
+    return early;
 }
 
 int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
@@ -168,13 +200,7 @@ static int64_t newest_snapshot_bytes(const struct fsops *fs, const char *dir)
         return 0;
     }
     if (list.count > 0) {
-        char *path = fs_join(dir, list.files[list.count - 1].name);
-        int fd = fs->open(fs->ctx, path, FS_READ);
-        if (fd >= 0) {
-            bytes = fs->size(fs->ctx, fd, &bytes) == 0 ? bytes : 0;
-            fs->close(fs->ctx, fd);
-        }
-        free(path);
+        bytes = file_bytes(fs, dir, list.files[list.count - 1].name);
     }
     version_list_fini(&list);
     return bytes;

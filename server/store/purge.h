@@ -38,11 +38,18 @@ int64_t purge_since_ms(int64_t now_ms, int64_t retain_ms);
 
 enum { PURGE_YOUNG_MS = 7 * 24 * 3600 * 1000, PURGE_EARLY_MAX = 32 };
 
-/* Returns by how much to raise retain_count, so that the snapshots of restarts do not displace a young history. That is the
- * number of early snapshots among those to keep, at most PURGE_EARLY_MAX. An early one follows its predecessor by fewer than
- * interval_txns, and ends a log that may have txns of the last PURGE_YOUNG_MS. */
+/* A snapshot is early if both fewer txns and fewer bytes than these were logged since the previous
+ * one. Backups and restarts write such snapshots. */
+struct purge_early {
+    int64_t txns;
+    int64_t log_bytes; /* 0 or less for no limit */
+};
+
+/* Returns by how much to raise retain_count, so that early snapshots do not displace a young
+ * history. That is the number of early snapshots among those to keep whose logs may have txns of
+ * the last PURGE_YOUNG_MS, and at most PURGE_EARLY_MAX. */
 size_t purge_count_early(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
-                         size_t retain_count, int64_t interval_txns, int64_t now_ms);
+                         size_t retain_count, struct purge_early limits, int64_t now_ms);
 
 /* Deletes what the snapshot of zxid does not need. The caller knows that it is whole. Adds to *result; otherwise as purge_run_since. */
 int purge_before(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,

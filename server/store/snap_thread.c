@@ -48,8 +48,7 @@ struct snap_thread {
     char *log_dir;
     size_t retain_count;
     int64_t retain_ms;
-    int64_t sparing_count; /* the thread's; counts down */
-    int64_t interval_txns;
+    struct purge_early early;
     struct thread_queue *events;
     struct snapshot_writer *writer; /* the thread's; NULL: none begun, or it failed */
     int64_t zxid;                   /* the thread's; of the snapshot at hand */
@@ -108,10 +107,8 @@ static void write_payload(struct snap_thread *t, const struct buf *payload)
 static void purge(struct snap_thread *t, size_t retain_count)
 {
     struct purge_result result;
-    if (t->sparing_count > 0) {
-        retain_count += purge_count_early(t->fs, t->snapshot_dir, t->log_dir, retain_count,
-                                          t->interval_txns, clock_wall_ms());
-    }
+    retain_count += purge_count_early(t->fs, t->snapshot_dir, t->log_dir, retain_count, t->early,
+                                      clock_wall_ms());
     int rc = purge_run_since(t->fs, t->snapshot_dir, t->log_dir, retain_count,
                              purge_since_ms(clock_wall_ms(), t->retain_ms), &result);
     rc = rc != 0 ? rc : replaced_purge(t->fs, t->snapshot_dir, t->log_dir);
@@ -182,7 +179,6 @@ static void finish(struct snap_thread *t)
     if (t->retain_count > 0) {
         purge(t, t->retain_count);
     }
-    t->sparing_count--;
     check_space(t);
 }
 
@@ -235,8 +231,7 @@ int snap_thread_start(const struct snap_thread_config *config, struct snap_threa
     t->log_dir = xstrdup(config->log_dir);
     t->retain_count = config->retain_count;
     t->retain_ms = config->retain_ms;
-    t->sparing_count = config->sparing_count;
-    t->interval_txns = config->interval_txns;
+    t->early = config->early;
     t->events = config->events;
     t->log_free_bytes = INT64_MAX;
     t->snapshot_free_bytes = INT64_MAX;

@@ -18,6 +18,7 @@
 #include "common/buf.h"
 #include "common/thread_queue.h"
 #include "server/store/fsops.h"
+#include "server/store/purge.h"
 
 struct snap_thread_config {
     const struct fsops *fs;
@@ -25,9 +26,7 @@ struct snap_thread_config {
     const char *log_dir;         /* copied */
     size_t retain_count;         /* snapshots that a purge keeps; 0: never purge after a snapshot */
     int64_t retain_ms;           /* history that a purge keeps too, unless space is low */
-    /* Until so many snapshots are written, a purge does not count early ones (purge_count_early). */
-    int64_t sparing_count;
-    int64_t interval_txns;
+    struct purge_early early;    /* snapshots that do not count against retain_count */
     struct thread_queue *events; /* struct store_event; must outlive the thread */
 };
 

@@ -222,17 +222,24 @@ def restart_with_a_snapshot(server):
     wait_for("a snapshot is written", lambda: "snapshot written" in server.process.log())
 
 
-def test_restarts_keep_a_young_history(new_server, bench):
+def test_restarts_and_backups_keep_a_young_history(new_server, bench):
     server = new_server("zkserver").start()
     put(server, "/app")
     server.client().delete("/app")
     for _ in range(4):
         restart_with_a_snapshot(server)
-    for _ in range(3):
-        assert "znodes=1" in bench.run([ZKSERVER, "export", "--before-delete", "/app", server.config]).stderr
+    for _ in range(7):
         server.raw()
         bench.run([ZKSERVER, "snapshot", server.config])
-    wait_for("the purge is back to three", lambda: len(list(server.data.glob("version-2/snapshot.*"))) == 3)
+    assert "znodes=1" in bench.run([ZKSERVER, "export", "--before-delete", "/app", server.config]).stderr
+
+
+def test_snapshots_that_the_size_of_the_log_makes_due_are_purged(new_server):
+    server = new_server("zkserver", snapSizeLimitInKb=100).start()
+    client = server.client()
+    client.create("/large")
+    wait_for("many snapshots", lambda: client.set("/large", bytes(60_000)) and server.process.log().count("snapshot written") >= 8)
+    wait_for("three are left", lambda: len(list(server.data.glob("version-2/snapshot.*"))) == 3)
 
 
 def test_the_newest_snapshot_is_current_after_a_restart(new_server):

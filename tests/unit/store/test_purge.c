@@ -211,10 +211,13 @@ static void test_only_early_snapshots_of_a_young_history_are_not_counted(void **
     (void)state;
     struct fake_fs *f = make_history();
     const struct fsops *fs = fake_fs_ops(f);
-    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 11, 0), 6);
-    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 10, 0), 0);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, (struct purge_early){ 11, 0 }, 0), 6);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, (struct purge_early){ 10, 0 }, 0), 0);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, (struct purge_early){ 11, 1 << 30 }, 0), 6);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, (struct purge_early){ 11, 100 }, 0), 0);
     /* The last log may have young txns, whenever it began. */
-    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, 11, INT64_MAX), 1);
+    assert_int_equal(purge_count_early(fs, DIR, DIR, 3, (struct purge_early){ 11, 0 }, INT64_MAX),
+                     1);
     fake_fs_free(f);
 }
 
