@@ -680,14 +680,13 @@ static void release_record(struct cache_db *db, struct record *r)
 
 /* Returns true if a path that is not in the database can be reported as nonexistent. For example,
  * it returns false if the mount was not permitted to list the parent directory. */
-static bool is_absent(struct cache_db *db, const char *path, enum cache_db_ephemerals ephemerals)
+static bool is_absent(struct cache_db *db, const char *path)
 {
     struct record r = { 0 };
     char *parent = scope_parent(path);
     bool is_known = scope_in(db, parent) != SCOPE_INSIDE || !parent[0];
     if (!is_known && find_record(db, parent, &r)) {
-        is_known = (r.parts & RECORD_DATA) && (ephemerals == CACHE_DB_EPHEMERALS_ABSENT ||
-                                               !has_only_ephemerals(db, parent, &r));
+        is_known = (r.parts & RECORD_DATA) && !has_only_ephemerals(db, parent, &r);
         release_record(db, &r);
     }
     free(parent);
@@ -719,8 +718,7 @@ static int read_names(struct cache_db *db, const char *path, struct String_vecto
 }
 
 static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, const char *path,
-                              const struct record *r, enum cache_db_ephemerals ephemerals,
-                              zkc_done_fn done, void *arg)
+                              const struct record *r, zkc_done_fn done, void *arg)
 {
     static const unsigned needed[] = { [MIRROR_CHILDREN] = RECORD_DATA,
                                        [MIRROR_EXISTS] = RECORD_STAT,
@@ -736,9 +734,7 @@ static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, c
     } else if (kind == MIRROR_GET_ACL) {
         result.acl = &r->acl;
     } else if (kind == MIRROR_CHILDREN) {
-        bool is_listed =
-            scope_in(db, path) == SCOPE_INSIDE &&
-            (ephemerals == CACHE_DB_EPHEMERALS_ABSENT || !has_only_ephemerals(db, path, r));
+        bool is_listed = scope_in(db, path) == SCOPE_INSIDE && !has_only_ephemerals(db, path, r);
         result.rc = is_listed ? read_names(db, path, &names) : ZKC_OFFLINE;
         result.names = &names;
     }
@@ -752,16 +748,16 @@ static void reply_with_record(struct cache_db *db, enum mirror_read_kind kind, c
 }
 
 int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
-                  enum cache_db_ephemerals ephemerals, zkc_done_fn done, void *arg, char **error)
+                  zkc_done_fn done, void *arg, char **error)
 {
     struct record r = { 0 };
     if (!db->sql || scope_in(db, path) == SCOPE_OUTSIDE) {
         done(arg, &(struct zkc_result){ .rc = ZKC_OFFLINE });
     } else if (find_record(db, path, &r)) {
-        reply_with_record(db, kind, path, &r, ephemerals, done, arg);
+        reply_with_record(db, kind, path, &r, done, arg);
         release_record(db, &r);
     } else {
-        int rc = is_absent(db, path, ephemerals) ? ZNONODE : ZKC_OFFLINE;
+        int rc = is_absent(db, path) ? ZNONODE : ZKC_OFFLINE;
         if (!db->fault) {
             done(arg, &(struct zkc_result){ .rc = rc });
         }

@@ -73,18 +73,12 @@ int cache_db_withdraw(struct cache_db *db, const struct list *changes, char **er
  * *error. In both cases db behaves afterwards as if no tree were cached. */
 int cache_db_discard(struct cache_db *db, char **error);
 
-/* The disk cache does not store ephemeral znodes. These values select how it replies about a
- * directory whose children were all ephemeral. */
-enum cache_db_ephemerals {
-    CACHE_DB_EPHEMERALS_ABSENT, /* report the directory as empty */
-    /* Reply with ZKC_OFFLINE to a listing of the directory, and to a read of any name in it. */
-    CACHE_DB_EPHEMERALS_UNKNOWN,
-};
-
 /* Serves a read from the database. On success, calls done once and returns 0. done receives the
- * stored reply, or ZKC_OFFLINE if the database lacks the information. On failure, returns -EIO with
- * a message in *error, and does not call done. The caller must then close the database. */
+ * stored reply, or ZKC_OFFLINE if the database lacks the information. Ephemeral znodes are not
+ * stored and may still exist, so that is also the reply about the entries of a directory whose
+ * children were all ephemeral. On failure, returns -EIO with a message in *error, and does not call
+ * done. The caller must then close the database. */
 int cache_db_read(struct cache_db *db, enum mirror_read_kind kind, const char *path,
-                  enum cache_db_ephemerals ephemerals, zkc_done_fn done, void *arg, char **error);
+                  zkc_done_fn done, void *arg, char **error);
 
 #endif

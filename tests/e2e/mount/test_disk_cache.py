@@ -100,14 +100,13 @@ def test_boot_during_an_outage(host, zk):
     create(zk, {"/app/same": b"1", "/app/changed": b"old", "/app/deleted": b"x", "/app/empty": b"", "/app/dir": None})
     create(zk, {f"/app/many/f{i}": b"%d" % i for i in range(120)})
     zk.create("/app/readonly", b"r", acl=[make_acl("world", "anyone", read=True)])
-    zk.create("/app/services/web", b"host", ephemeral=True, makepath=True)
+    zk.create("/services/web", b"host", ephemeral=True, makepath=True)
     first = host.online("allow_other")
     with open(first / "app/same") as locked:
         fcntl.flock(locked, fcntl.LOCK_EX)
         wait_until_current(first)
         assert not [path for path in host.paths() if "lock" in path or path.endswith("/web")]
     expected = files_of(first / "app")
-    del expected["services/web"]
     assert first.unmount() == 0
     assert [stat.filemode(path.stat().st_mode) for path in (host.dir, *host.dir.iterdir())] == [
         "drwx------",
@@ -115,12 +114,13 @@ def test_boot_during_an_outage(host, zk):
     ]
 
     mount = host.boot("allow_other")
-    events = mount.watch("app", "app/services")
+    events = mount.watch("app", "services")
     session = mount.session()
     assert (session["cache"], session["server"]) == ("serving", "-") and int(session["cache_age_s"]) >= 0
     assert files_of(mount / "app") == expected
     assert os.getxattr(mount / "app/readonly", "user.zk.acl") == b"world:anyone:r\n"
     fails_with(errno.ENOENT, mount.read, "app/missing")
+    fails_with(errno.EHOSTDOWN, os.listdir, mount / "services")
     fails_with(errno.EROFS, mount.write, "app/same", b"2")
     fails_with(errno.EROFS, mount.write, "app/new", b"2")
     fails_with(errno.EROFS, os.mkdir, mount / "app/new")
@@ -136,7 +136,7 @@ def test_boot_during_an_outage(host, zk):
     events.wait("app/changed", "CLOSE_WRITE")
     events.wait("app/deleted", "DELETE")
     events.wait("app/missing", "CREATE")
-    events.wait("app/services/web", "CREATE")
+    events.wait("services/web", "CREATE")
     assert not events.of("app/same", "MODIFY")
     assert (mount.read("app/changed"), mount.read("app/missing")) == (b"new", b"created")
     mount.write("app/same", b"2")

@@ -96,9 +96,8 @@ static void assert_values(struct cache_db *db, const char *value)
 {
     char *error = NULL;
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(cache_db_read(db, MIRROR_GET, paths[i], CACHE_DB_EPHEMERALS_ABSENT,
-                                       check_value, (void *)value, &error),
-                         0);
+        assert_int_equal(
+            cache_db_read(db, MIRROR_GET, paths[i], check_value, (void *)value, &error), 0);
     }
 }
 
