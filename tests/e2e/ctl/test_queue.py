@@ -8,7 +8,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
 from harness.ctl import await_log
-from harness.waiting import wait_for
+from harness.waiting import TIMEOUT, wait_for
 
 ITEM_BYTES_MAX = 255 * 4096
 
@@ -37,6 +37,22 @@ def test_item_that_keeps_failing_is_set_aside(ctl, mount):
     assert mount.read(f"q/.failed/{name}") == b"bad\n"
     record = mount.read(f"q/.failed/.{name}.attempts")
     assert record.startswith(b"zkfsctl 1\n") and b"exited with status 1" in record
+
+
+@pytest.mark.parametrize("failures, least_s", [(2, 4), pytest.param(4, 40, marks=pytest.mark.slow)])
+def test_default_pauses_grow_to_outlast_an_outage(ctl, mount, failures, least_s):
+    ctl.run("enqueue", mount / "q", stdin="job\n")
+    handler = f"cut -d ' ' -f 1 /proc/uptime >>times; [ $ZKFS_ATTEMPT -gt {failures} ] && cat"
+    assert ctl.run("consume", mount / "q", "--until-empty", "--", "sh", "-c", handler, timeout=TIMEOUT + least_s).stdout == "job\n"
+    first, *_, last = map(float, ctl.lines("times"))
+    assert last - first > least_s - 0.1
+
+
+def test_given_delay_stays_constant(ctl, mount):
+    """Pauses that tripled would take days."""
+    name = ctl.run("enqueue", mount / "q", stdin="bad\n").stdout.strip()
+    assert ctl.run("consume", mount / "q", "--until-empty", "--attempts", 20, "--delay", "10ms", "--", "false").returncode == 0
+    assert mount.read(f"q/.failed/{name}") == b"bad\n"
 
 
 @pytest.mark.apache_old
