@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every example prints what its file `expected` has, on a server of its own and on Apache's."""
+import contextlib
 import json
+import os
 from urllib.parse import quote
+from urllib.request import urlopen
 
 import pytest
 
 from harness.bench import BIN, REPO
-from harness.ports import free_ports
+from harness.ctl import Ctl
+from harness.ports import free_port, free_ports
 from harness.waiting import wait_for
 
 ON_ANY_SERVER = [
@@ -50,6 +54,66 @@ def test_cleanup_removes_nothing_through_a_mount(bench, server, zk, broken):
         bench.run(["umount", point])
     wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
     assert zk.exists("/app") and len(left) == len(broken) - 1
+
+
+@pytest.fixture
+def ctl(bench, mount):
+    with contextlib.closing(Ctl(bench)) as made:
+        yield made
+
+
+def test_haproxy_outlasts_expired_sessions_and_a_boot_without_the_list(bench, ctl, mount, zk):
+    front, ports = free_port(), {name: free_port() for name in "ab"}
+
+    def balance():
+        words = [mount / "web", f"127.0.0.1:{front}", bench.folder]
+        return ctl.start(*words, program=REPO / "examples/service-discovery/balance.sh", env={"PATH": f"{BIN}:{os.environ['PATH']}"})
+
+    def register(name):
+        zk.create(f"/web/{name}", b"127.0.0.1:%d" % ports[name], ephemeral=True, makepath=True)
+
+    def served_by(names):
+        def answers():
+            return {urlopen(f"http://127.0.0.1:{front}/").read().decode() for _ in range(6)}
+
+        wait_for(f"the answers come from {names}", lambda: answers() == set(names), ignoring=[OSError], pause=0.1)
+
+    for name, port in ports.items():
+        bench.path(name).mkdir()
+        bench.path(name, "index.html").write_text(name)
+        ctl.start("-m", "http.server", "-b", "127.0.0.1", "-d", name, port, program="/usr/bin/python3", name="http")
+        register(name)
+    balancer = balance()
+    served_by("ab")
+    zk.delete("/web/a")
+    served_by("b")
+    zk.delete("/web/b")
+    served_by("ab")
+
+    balancer.terminate()
+    wait_for("haproxy ends", lambda: not bench.pids_of("haproxy"))
+    zk.delete("/web")
+    bench.path("haproxy.pid").write_text(f"{os.getpid()}\n")
+    balance()
+    served_by("ab")
+    register("a")
+    served_by("a")
+
+
+def test_haproxy_forgets_an_instance_a_minute_after_it_has_left_unless_none_is_listed(bench):
+    def render(previous, *instances):
+        bench.path("haproxy.cfg").write_text("".join(f"    server {line}\n" for line in previous))
+        for name, address in instances:
+            bench.path("list", name).write_text(address)
+        env = {"ADDRESS": ":80", "DIR": str(bench.folder), "ZKFS_SOURCE": "list"}
+        lines = bench.run([REPO / "examples/service-discovery/haproxy-config"], env=env).stdout.splitlines()
+        return [" ".join(line.split()[1:4]) for line in lines if line.startswith("    server ")]
+
+    bench.path("list").mkdir()
+    old = "a a:1 backup check # left at 1000"
+    assert render([old]) == ["a a:1 backup"]
+    assert render(["b b:1", old]) == ["b b:1 backup"]
+    assert render(["b b:1"], ("b", "b:2")) == ["b b:2", "b_ b:1 backup"]
 
 
 @pytest.mark.slow
