@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads where the server on this host keeps its data, and whether the disks for those data are mounted."""
+"""Reads where the server on this host keeps its data, whether the disks for those data are mounted, and what a follower would replace."""
 from __future__ import annotations
 
 import os
@@ -59,3 +59,9 @@ def read_directories(data_dir: str, log_dir: str) -> dict[str, Any]:
     is_unused = named == [DATA_DIRECTORY] * 2 and not config.startswith(HEADER) and not any(list_zxids(DATA_DIRECTORY))
     both = {data_dir, log_dir}
     return {"others": [] if is_same or is_unused else named, "wanted": [describe_directory(each, both) for each in sorted(both)]}
+
+
+def is_occupied(target: str) -> bool:
+    """Whether the target of a follower is a directory with entries, other than a copy that zkfsctl has installed."""
+    real = os.path.realpath(target)
+    return os.path.isdir(real) and not os.path.basename(real).startswith(".zkfsctl-") and bool(list_directory(real))

@@ -37,7 +37,7 @@ def warn_of_misfit(host: Host, state: Mapping[str, Any], files: list[str]) -> li
         return []
     return [
         f"{host.name} has the packages for Debian 12, so it also gets their package zkfs, which may not install there. To switch the "
-        f"host to {BUNDLE}, remove those packages with apt remove (never with purge), and run the playbook again."
+        f"host to {BUNDLE}, remove those packages with apt remove, and run the playbook again."
     ]
 
 

@@ -30,6 +30,17 @@ def test_a_second_run_has_nothing_to_do(site):
     assert [(name, key) for name in site.groups for key in keys if site.find_changes(name, made).get(key)] == []
 
 
+def test_a_directory_with_entries_cannot_be_followed_unless_zkfsctl_has_installed_it(tmp_path):
+    for name in "full/file", ".zkfsctl-a.installed/file":
+        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).touch()
+    (tmp_path / "empty").mkdir()
+    (tmp_path / "link").symlink_to("full")
+    (tmp_path / "installed").symlink_to(".zkfsctl-a.installed")
+    names = "full full/ link installed empty missing full/file".split()
+    assert [name for name in names if disks.is_occupied(f"{tmp_path}/{name}")] == ["full", "full/", "link"]
+
+
 def test_only_root_and_the_server_can_read_the_secrets_on_a_host(site):
     made = site.plan()
     site.create_secrets(made)
