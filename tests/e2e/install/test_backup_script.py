@@ -57,3 +57,19 @@ def test_failed_backup_changes_nothing(bench, new_server, backups):
     assert_fails_harmlessly(back_up(bench, server, backups, "1", small_disk), backups, "File too large")
     server.stop()
     assert_fails_harmlessly(back_up(bench, server, backups, "1"), backups, "the server is stopped")
+
+
+@pytest.mark.parametrize("has_data", [False, True])
+def test_backups_of_a_new_database_never_displace_those_of_the_lost_one(bench, new_server, backups, has_data):
+    lost, new = (new_server("zkserver").start() for _ in range(2))
+    lost.client().create("/orders")
+    assert back_up(bench, lost, backups, "1").returncode == 0
+    (good,) = backups.iterdir()
+    good = good.rename(backups / OLD[0])
+    if has_data:
+        new.client().create("/orders")
+    for name in OLD[1:]:
+        done = back_up(bench, new, backups, "1")
+        assert done.returncode == 0 and f"keeping {good}" in done.stdout, done.stderr
+        (newest,) = set(backups.iterdir()) - {good}
+        newest.rename(backups / name)

@@ -45,9 +45,15 @@ spec:
                   partial=$(mktemp .zk-partial.XXXXXX)
                   trap 'rm -f "$partial"' EXIT
                   dd if="$snapshot" of="$partial" bs=1M oflag=dsync status=none
+                  # Prints the database id in a snapshot's header. A database has none until it has stored user data.
+                  read_id() { od -An -v -tx1 -N16 "$1" | tr -d ' ' | sed -nE 's/^5a4b534e.{8}([0-7].{15})$/\1/p'; }
+                  own_id=$(read_id "$partial")
                   mv -v "$partial" "zk-$(date -u +%Y%m%dT%H%M%SZ).snapshot"
                   sync .
-                  ls zk-????????T??????Z.snapshot | head -n -{{ int .keep }} | xargs -r rm -v
+                  # The backups of another database stay, because the ensemble may have lost its data.
+                  for file in zk-????????T??????Z.snapshot; do
+                    case $(read_id "$file") in "" | "$own_id") echo "$file" ;; esac
+                  done | head -n -{{ int .keep }} | xargs -r rm -v
               volumeMounts:
                 - {name: data, mountPath: /data}
                 - {name: backups, mountPath: /backups}
