@@ -23,7 +23,7 @@ Requires: glibc >= 2.34
 Requires: coreutils findutils gawk grep sed util-linux
 Requires(pre): /usr/sbin/useradd coreutils grep sed
 Requires(post): coreutils
-Recommends: fuse3
+Recommends: e2fsprogs fuse3
 Conflicts: systemd < 246
 
 %description
