@@ -140,8 +140,7 @@ enum follow_verdict {
     FOLLOW_VERDICT_NONE, /* The source's version is not installed, but it may be installed later. */
     /* The source's version was installed, and the follower checks the file for local changes. */
     FOLLOW_VERDICT_INSTALLED,
-    /* The follower has rejected the source's version, so a --once run with --group that precedes
-     * the service's start keeps the installed file. */
+    /* The follower has rejected the source's version, so --once keeps the installed file. */
     FOLLOW_VERDICT_REJECTED,
 };
 

@@ -13,6 +13,7 @@
 #include "ctl/base/program.h"
 #include "ctl/base/say.h"
 #include "ctl/base/signals.h"
+#include "ctl/base/turn_timer.h"
 #include "ctl/base/watchdog.h"
 #include "ctl/core/words.h"
 
@@ -122,6 +123,7 @@ static const char *collect(struct command *c, const struct script_job *job, stru
         struct pollfd fds[] = {
             pipes[0], pipes[1], { .fd = interrupt && !cause ? interrupt->fd : -1, .events = POLLIN }
         };
+        turn_timer_expect(ending_deadline(&c->ending));
         command_poll(c, fds, 3, CTL_NEVER);
         bool is_interrupted = (interrupt && fds[2].revents && interrupt->is_due(interrupt->arg)) ||
                               (job->kind == COMMAND_HEALTH && signals_stop());
@@ -153,6 +155,7 @@ char *script_run(const struct script_job *job, bool *has_survivor)
     struct buf errors = BUF_EMPTY;
     struct buf failure = BUF_EMPTY;
     watchdog_set(CTL_NEVER);
+    turn_timer_expect(signals_after(job->timeout_ms));
     int err = start_job(&c, job, pipes);
     if (err) {
         buf_printf(&failure, "%s cannot start: %s", job->role, say_reason(err));
@@ -172,6 +175,7 @@ char *script_run(const struct script_job *job, bool *has_survivor)
             *has_survivor = true;
         }
     }
+    turn_timer_expect(CTL_NEVER);
     files_close(pipes[0].fd);
     relay_rest(pipes[1].fd);
     while (buf_readable(&errors) > 0 && errors.data[errors.len - 1] == '\n') {

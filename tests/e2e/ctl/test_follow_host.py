@@ -89,6 +89,40 @@ def test_file_that_the_reload_rewrites_is_applied(bench, ctl, mount, name):
         await_log(follower, "other was changed on this host")
 
 
+@pytest.mark.parametrize("name", ["conf", "conf/f"])
+def test_reload_that_puts_the_previous_version_back_has_failed(bench, ctl, mount, name):
+    (mount / name).parent.mkdir(exist_ok=True)
+    mount.write(name, b"good\n")
+    follower = ctl.start("follow", mount / "conf", "--to", "conf", "--", "sh", "-c", f"grep -q good {name} || echo good >{name}")
+    await_log(follower, "applied")
+    for count in 1, 2:
+        mount.write(name, b"bad %d\n" % count)
+        await_log(follower, "failed: the reload has put the previous version back", count)
+    assert ctl.lines(name) == ["good"] and follower.log().count("restored and reloaded") == 2
+
+
+def test_previous_version_that_returns_while_the_reload_settles_is_no_rewrite(bench, ctl, mount):
+    mount.write("conf", b"good\n")
+    bench.path("conf").write_text("good\n")
+    follower = ctl.start("follow", mount / "conf", "--to", "conf", "--group", mount / "group", "--settle", "1h", "--", "true")
+    await_log(follower, "applied")
+    mount.write("conf", b"bad\n")
+    wait_for("its turn has ended", lambda: b"applied" in mount.read("group/turns/1"), ignoring=[FileNotFoundError])
+    bench.path("conf").write_text("good\n")
+    assert follower.terminate() == 0 and "was changed on this host" in follower.log()
+
+
+def test_two_versions_may_be_rewritten_to_the_same_bytes(ctl, mount):
+    words = ["follow", mount / "conf", "--to", "conf", "--", "sed", "-i", "/^#/d", "conf"]
+    mount.write("conf", b"# one\nport\n")
+    follower = ctl.start(*words)
+    await_log(follower, "applied")
+    mount.write("conf", b"# two\nport\n")
+    await_log(follower, "applied", 2)
+    follower.terminate()
+    await_log(ctl.start(*words), "applied")
+
+
 def test_file_that_the_reload_removes_is_not_applied(ctl, mount):
     mount.write("conf", b"one")
     done = ctl.run("follow", mount / "conf", "--to", "conf", "--once", "--", "rm", "conf")

@@ -2,8 +2,11 @@
 """A follower that does not finish its turn."""
 import signal
 
+import pytest
+
+from harness.ctl import await_log, state_of
 from harness.publishing import Group
-from harness.waiting import wait_for
+from harness.waiting import holds_for, wait_for
 
 
 def block_a_turn(group, *others):
@@ -47,7 +50,7 @@ def kill_first(group):
 
 
 def test_frozen_host_stops_the_hosts_with_other_turns_until_it_is_killed(ctl, mount):
-    """A known fault: the other host waits for the frozen turn, so that it can erase the record if the frozen host dies."""
+    """A known fault where no timer ends the turn: the other host waits, so that it can erase the record if the frozen host dies."""
     group = freeze_first_of_two(ctl, mount)
     group.set("v4")
     said = await_timeout(lambda: ctl.run("wait", *group.common, "--timeout", 1), "h1 pending")
@@ -61,3 +64,31 @@ def test_version_of_a_dead_host_can_be_published_as_soon_as_wait_returns(ctl, mo
     kill_first(group)
     assert ctl.run("wait", *group.common).returncode == 0
     assert group.publish("v2").returncode == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step, pause", [("reload", []), ("settle", ["--settle", 3, "--verify", "true"])], ids=["reload", "settle"])
+def test_follower_that_freezes_in_its_turn_is_killed_and_the_value_taken_back(bench, ctl, mount, step, pause):
+    group = Group(ctl, mount).start(1)
+    bench.path("frozen").write_text("v1\n")
+    freeze = "kill -STOP $PPID" if step == "reload" else "(sleep 0.2; kill -STOP $PPID) >/dev/null 2>&1 &"
+    frozen = ctl.start("follow", *group.common, "--to", "frozen", "--name", "frozen", "--timeout", 2, *pause, "--", "sh", "-c", freeze)
+    group.await_hosts(2)
+    done = group.publish("v2")
+    assert (done.returncode, frozen.popen.wait(), mount.read("conf")) == (1, -signal.SIGKILL, b"v1\n")
+    assert "frozen failed: it did not finish its turn" in done.stdout and group.having("v1") == 1
+
+
+@pytest.mark.slow
+def test_follower_that_is_frozen_without_a_turn_survives(bench, ctl, mount):
+    mount.write("conf", b"v1")
+    words = ["follow", mount / "conf", "--timeout", 1, "--settle", 0]
+    alone = ctl.start(*words, "--to", "alone", "--", "sh", "-c", "kill -STOP $PPID")
+    idle = ctl.start(*words, "--to", "idle", "--group", mount / "rollout", "--verify", "true", "--", "true")
+    await_log(idle, "applied")
+    idle.signal(signal.SIGSTOP)
+    wait_for("both have stopped", lambda: state_of(alone.pid) == state_of(idle.pid) == "T")
+    survives = holds_for(7, lambda: state_of(alone.pid) == state_of(idle.pid) == "T")
+    for follower in alone, idle:
+        follower.signal(signal.SIGCONT)
+    assert survives

@@ -7,7 +7,6 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.publishing import files_of, make, words_of
 from harness.takeover import is_locked
-from harness.waiting import TIMEOUT
 
 pytestmark = pytest.mark.long("known faults")
 
@@ -27,15 +26,6 @@ def test_deleted_file_returns_with_the_wider_acl_of_its_history(ctl, mount, new_
     zk.delete("/conf")
     assert ctl.run(*words_of(new_mount("other")), stdin="secret").returncode == 0
     assert (zk.get("/conf")[0], zk.get_acls("/conf")[0]) == (b"secret", acl)
-
-
-def test_history_of_a_directory_replaces_a_subdirectory_with_the_next_number(bench, ctl, mount, zk):
-    assert ctl.run(*words_of(mount, make(bench, "first", {"f": b"1"}))).returncode == 0
-    for name in "2", "notes":
-        zk.create(f"/history/{name}/why", b"text", makepath=True)
-    mount.sync()
-    assert ctl.run(*words_of(mount, make(bench, "second", {"f": b"2"}))).returncode == 0
-    assert (files_of(zk, "/history/2"), files_of(zk, "/history/notes")) == ({"f": b"2"}, {"why": b"text"})
 
 
 def test_lock_below_a_locked_parent_admits_a_second_holder(bench, ctl, new_mount, zk):
@@ -90,12 +80,3 @@ def test_strict_publish_stores_a_key_for_every_client_if_the_mount_has_no_acl(be
     key.chmod(0o600)
     done = ctl.run("publish", "--strict", "--mode", "600", key, new_mount(options=["posix"]) / "key")
     assert (done.returncode, done.stderr, zk.get("/key")[0]) == (0, "", b"secret")
-
-
-def test_reload_that_puts_the_previous_file_back_counts_as_applied(bench, ctl, mount):
-    common = [mount / "conf", "--group", mount / "rollout", "--timeout", TIMEOUT]
-    mount.write("conf", b"good")
-    ctl.start("follow", *common, "--to", "conf", "--settle", 0, "--", "sh", "-c", "grep -q good conf || printf good >conf")
-    assert ctl.run("wait", *common, "--hosts", 1).returncode == 0
-    mount.write("conf", b"bad")
-    assert (ctl.run("wait", *common, "--hosts", 1).returncode, bench.path("conf").read_text()) == (0, "good")

@@ -28,7 +28,7 @@ def test_service_that_its_follower_restarts_comes_up(bench, ctl, mount, has_grou
     mount.write("conf", b"harm\n")
     await_log(follower, "restored and reloaded")
     assert "has rejected this version" in bench.run(restart).stderr
-    assert ctl.lines("starts") == ["one", "one", "two", "harm", "two", "two" if has_group else "harm"]
+    assert ctl.lines("starts") == ["one", "one", "two", "harm", "two", "two"]
 
 
 @pytest.mark.slow
@@ -100,9 +100,11 @@ def test_service_that_cannot_start_gets_the_corrected_version_outside_the_group(
     words, follower = boot_unverified(ctl, mount, "test", "-e", "up")
     mount.write("conf", b"good")
     await_log(follower, "restored, but")
+    follower.terminate()
     assert ctl.run(*words[:4], "--once").returncode == 0
     assert bench.path("conf").read_text() == "good"
     bench.path("up").touch()
+    await_log(ctl.start(*follower.popen.args[1:]), "applied")
     assert ctl.run("wait", mount / "conf", "--group", mount / "group", "--retry").returncode == 0
 
 
@@ -140,12 +142,27 @@ def test_verification_that_waits_for_the_service_delays_nothing(bench, ctl, moun
     assert follower.terminate() == 0 and "failed" not in follower.log()
 
 
-def test_version_that_needs_a_restart_is_installed_at_one(bench, ctl, mount):
+def test_rejected_version_is_installed_only_after_its_follower_has_stopped(bench, ctl, mount):
     bench.path("conf").write_text("old")
     mount.write("conf", b"new")
     words = ["follow", mount / "conf", "--to", "conf"]
-    await_log(ctl.start(*words, *FAST, "--", "grep", "-q", "old"), "restored and reloaded")
+    follower = ctl.start(*words, *FAST, "--", "grep", "-q", "old")
+    await_log(follower, "restored and reloaded")
+    for more, status in ([], 0), (["--group", mount / "group"], 0), (["--", "true"], 1):
+        done = ctl.run(*words, "--once", *more)
+        assert (done.returncode, bench.path("conf").read_text()) == (status, "old") and "stop that follower" in done.stderr
+    follower.terminate()
     assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "new"
+
+
+def test_later_version_that_takes_the_service_down_is_not_installed_at_its_start(bench, ctl, mount):
+    mount.write("conf", b"old")
+    words = ["follow", mount / "conf", "--to", "conf"]
+    follower = ctl.start(*words, *FAST, "--", "sh", "-c", "grep -q old || touch down; test ! -e down")
+    await_log(follower, "applied")
+    mount.write("conf", b"new")
+    await_log(follower, "restored, but")
+    assert ctl.run(*words, "--once").returncode == 0 and bench.path("conf").read_text() == "old"
 
 
 def test_version_that_arrives_while_the_service_is_down_is_installed_at_its_start(bench, ctl, mount):

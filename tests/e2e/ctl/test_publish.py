@@ -10,7 +10,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from harness.bench import REPO
 from harness.ctl import ZKFSCTL, await_log
-from harness.publishing import entries_of, start_followers, states_of, words_of
+from harness.publishing import Group, entries_of, make, start_followers, states_of, words_of
 from harness.waiting import wait_for
 
 HEADER = b"zkfsctl 1\nfile ../conf\n\n"
@@ -71,13 +71,23 @@ def test_history_of_a_file_keeps_a_numbered_directory(ctl, mount, zk):
     assert (done.returncode, done.stderr) == (0, "") and zk.exists("/history/1/notes") and not zk.exists("/history/2")
 
 
-def test_history_of_a_file_skips_the_number_of_a_directory(ctl, mount, zk):
-    assert ctl.run(*words_of(mount), stdin="a").returncode == 0
-    for number in 2, 4:
-        zk.create(f"/history/{number}/notes", b"why", makepath=True)
-    done = ctl.run(*words_of(mount), stdin="b")
-    assert (done.returncode, done.stderr) == (0, "") and zk.get("/history/5")[0] == b"b"
-    assert zk.exists("/history/2/notes") and zk.exists("/history/4/notes")
+@pytest.mark.parametrize("below", ["", "/f"], ids=["file", "directory"])
+def test_history_neither_replaces_nor_deletes_what_a_user_has_put_there(bench, ctl, mount, zk, below):
+    notes = "/history/2/why", "/history/3", "/history/5/why"
+    for number in range(4):
+        source = make(bench, str(number), {"f": b"%d" % number})
+        done = ctl.run(*words_of(mount, source if below else source / "f"), "--keep", 2)
+        assert (done.returncode, done.stderr) == (0, "")
+        for path in notes * (number == 0):
+            zk.create(path, b"notes", makepath=True)
+    assert [entry[0] for entry in entries_of(zk)] == ["1", "4", "6", "7"] and not zk.exists("/history/4")
+    assert [zk.get(path)[0] for path in (*notes, f"/history/7{below}")] == [b"notes"] * 3 + [b"3"]
+
+
+def test_author_is_the_user_behind_sudo(bench, mount, zk):
+    for number, (user, option) in enumerate([("ann", []), ("ann", ["--author", "bob"]), ("", [])]):
+        bench.run(["env", f"SUDO_USER={user}", ZKFSCTL, *words_of(mount), *option], stdin=str(number))
+    assert [entry[2].partition("@")[0] for entry in entries_of(zk)] == ["ann", "bob", "root"]
 
 
 def test_author_replaces_the_user_and_stays_one_field(ctl, mount, zk):
@@ -319,8 +329,6 @@ def publisher(bench, ctl, mount):
 def test_signal_restores_nothing_and_the_same_command_continues(bench, ctl, mount, zk, publisher):
     assert publisher.terminate() == 128 + signal.SIGTERM and "the new value is stored" in publisher.log()
     assert zk.get("/conf")[0] == b"bad" and "run the same command again" in publisher.log()
-    for value, warns in ("other", True), ("bad", False):
-        assert ("history/2 has not finished" in ctl.run(*words_of(mount, group=True), "--dry-run", stdin=value).stderr) == warns
     bench.path("hold-b").unlink()
     assert ctl.run(*words_of(mount, "new", group=True)).returncode == 1
     assert zk.get("/conf")[0] == b"old" and states_of(zk) == ["found", "failed", "restored"]
@@ -339,21 +347,26 @@ def test_damaged_history_does_not_prevent_the_restore(bench, zk, publisher):
     assert publisher.wait() == 1 and "damaged in line 1" in publisher.log() and zk.get("/conf")[0] == b"old"
 
 
-def test_value_that_replaces_an_unfinished_rollout_gets_a_warning(bench, ctl, mount):
-    mount.write("conf", b"old")
-    words = [*words_of(mount, "value", group=True), "--hosts", 1, "--timeout", 0.1]
-    for value, warns in ("a", False), ("a", False), ("b", True):
-        bench.path("value").write_text(value)
-        done = ctl.run(*words)
-        assert done.returncode == 75 and ("history/2 has not finished" in done.stderr) == warns
-    said = done.stderr
-    assert "run the same command again" in said and said.endswith("the new value is stored\n")
+def test_rollback_skips_the_rejected_value_of_a_killed_publisher(bench, ctl, mount, zk, publisher):
+    publisher.kill9()
+    bench.path("hold-b").unlink()
+    assert ctl.run(*words_of(mount, group=True), stdin="bad too").returncode == 1
+    assert zk.get("/conf")[0] == b"old" and states_of(zk) == ["found", "failed", "failed", "restored"]
+
+
+def test_rollback_restores_an_unfinished_value_that_the_hosts_have_applied(ctl, mount, zk):
+    group = Group(ctl, mount).start(1)
+    wait_for("the value is stored", lambda: group.publish("v2", "--hosts", 2, "--timeout", 0.5).returncode == 75 and mount.read("conf") == b"v2\n")
+    group.await_hosts(1)
+    assert group.publish("bad").returncode == 1
+    assert zk.get("/conf")[0] == b"v2\n" and states_of(zk) == ["found", "replaced", "failed", "restored"]
 
 
 def test_timeout_restores_nothing(ctl, mount, zk):
     mount.write("conf", b"old")
     done = ctl.run(*words_of(mount, group=True), "--hosts", 1, "--timeout", 0.1, stdin="new")
     assert done.returncode == 75 and zk.get("/conf")[0] == b"new" and states_of(zk) == ["found", "rolling"]
+    assert "run the same command again" in done.stderr and done.stderr.endswith("the new value is stored\n")
     start_followers(ctl, mount, "a")
     assert ctl.run(*words_of(mount, group=True), stdin="new").returncode == 0 and states_of(zk) == ["found", "applied"]
 
@@ -362,10 +375,27 @@ def test_timeout_restores_nothing(ctl, mount, zk):
 def test_publisher_says_that_a_host_follows_another_path(bench, ctl, mount, followed):
     mount.write("conf", b"old")
     bench.path("new").write_text("new")
-    ctl.start("follow", mount / followed, "--to", "a", "--name", "a", "--group", mount / "rollout")
+    for host, path in ("a", followed), ("b", "canary/conf"):
+        ctl.start("follow", mount / path, "--to", host, "--name", host, "--group", mount / "rollout")
+    wait_for("both have joined", lambda: mount.read("rollout/hosts/a") and mount.read("rollout/hosts/b"), ignoring=[FileNotFoundError])
     publisher = ctl.start("publish", "new", mount / "canary/conf", "--group", mount / "rollout", "--hosts", 1, "--timeout", "1h")
     await_log(publisher, f"the host a follows {mount / followed}, not {mount / 'canary/conf'}")
     assert publisher.terminate() == 128 + signal.SIGTERM and publisher.log().count("the host a follows") == 1
+
+
+def test_nothing_is_stored_if_all_hosts_follow_another_path(bench, ctl, mount, zk):
+    for path in "/conf/old", "/other":
+        zk.create(path, b"old", makepath=True)
+    mount.sync()
+    start_followers(ctl, mount, "a", "b")
+    before = tree_of(zk, "/conf"), zk.get("/other")
+    for path, cause in ("conf/old", "whole directory"), ("conf/sub/new", "whole directory"), ("other", f"follow {mount / 'conf'}, not"):
+        for option in [], ["--dry-run"]:
+            done = ctl.run("publish", "-", mount / path, "--group", mount / "rollout", *option, stdin="new")
+            assert done.returncode == 1 and cause in done.stderr and done.stderr.endswith("nothing is stored\n"), done.stderr
+    assert (tree_of(zk, "/conf"), zk.get("/other")) == before
+    bench.sh("cp -a mnt/conf base && cp -a base edited && echo new >edited/new")
+    assert ctl.run("publish", "edited", mount / "conf", "--base", "base", "--group", mount / "rollout").returncode == 0
 
 
 def test_chroot_or_link_is_no_other_path(ctl, server, new_mount, zk):

@@ -160,6 +160,22 @@ static void test_full_log_fits_in_a_znode_and_unstored_values_displace_no_copy(v
     history_log_fini(&log);
 }
 
+static void test_skipped_number_never_expires(void **state)
+{
+    struct history_log log;
+    (void)state;
+    history_log_init(&log, "a");
+    history_log_set_keep(&log, HISTORY_KEEP_MIN);
+    for (int i = 0; i < 4; i++) {
+        log.last_taken = i == 1 ? 2 : 0;
+        history_log_append(&log, TIME, "a", HISTORY_STORED, "");
+    }
+    for (int number = 1; number <= 6; number++) {
+        assert_int_equal(history_log_is_expired(&log, number), number == 1 || number == 3);
+    }
+    history_log_fini(&log);
+}
+
 static void test_file_is_named_relative_to_the_history(void **state)
 {
     static const char *const cases[][3] = {
@@ -227,6 +243,7 @@ int main(void)
         cmocka_unit_test(test_wider_read_permission_is_recognised),
         cmocka_unit_test(test_damage_is_reported_with_its_line),
         cmocka_unit_test(test_full_log_fits_in_a_znode_and_unstored_values_displace_no_copy),
+        cmocka_unit_test(test_skipped_number_never_expires),
         cmocka_unit_test(test_file_is_named_relative_to_the_history),
         cmocka_unit_test(test_acls_are_compared_by_their_readers),
         cmocka_unit_test(test_modes_are_compared_by_their_readers),

@@ -47,11 +47,11 @@ static void load(const struct world *w, struct publish *p)
     } else {
         history_log_init(&r->log, "../f");
     }
-    for (size_t age = 0; age < PUBLISH_RECENT_COPIES && history_log_find_recent(&r->log, age);
-         age++) {
-        r->recent[age].number = history_log_find_recent(&r->log, age)->number;
-        set_value(&r->recent[age].value, w->copies[r->recent[age].number]);
+    for (size_t i = 0; i < PUBLISH_RECENT_COPIES && publish_find_needed(&r->log, i); i++) {
+        r->recent[i].number = publish_find_needed(&r->log, i)->number;
+        set_value(&r->recent[i].value, w->copies[r->recent[i].number]);
     }
+    r->verdict = strncmp(w->file, "bad", 3) == 0 ? CENSUS_REJECTED : CENSUS_APPLIED;
 }
 
 static void save(struct world *w, const struct publish_round *r, enum fault fault)
@@ -296,6 +296,38 @@ static void test_next_value_ends_an_interrupted_entry(void **state)
     }
 }
 
+static void test_rollback_skips_the_rejected_values_of_killed_runs(void **state)
+{
+    static const char *const killed[] = { "bad and longer", "bad 2", "bad 3", "bad 4" };
+    (void)state;
+    for (enum fault fault = KILL; fault <= KILL_HALFWAY; fault++) {
+        for (int i = 0; i < 7 * 7 * 7; i++) { /* the last step of each run is its wait */
+            struct world w = { .file = "the old", .history = PUBLISH_KEEPS_HISTORY };
+            const int steps[] = { 4, i / 49, i / 7 % 7, i % 7 };
+            for (int k = 0; k < 4; k++) {
+                run(&w, killed[k], fault, steps[k]);
+            }
+            assert_int_equal(run(&w, "bad 4", NONE, 0), PUBLISH_REJECTED);
+            assert_string_equal(w.file, "the old");
+            buf_fini(&w.log);
+        }
+    }
+}
+
+static void test_rollback_restores_an_edit_by_hand_after_a_killed_run(void **state)
+{
+    static const char *const edits[] = { "plain", "bad by hand" };
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        struct world w = { .file = "old", .history = PUBLISH_KEEPS_HISTORY };
+        run(&w, "bad", KILL, 4);
+        snprintf(w.file, TEXT_BYTES, "%s", edits[i]);
+        assert_int_equal(run(&w, "bad 2", NONE, 0), PUBLISH_REJECTED);
+        assert_string_equal(w.file, edits[i]);
+        buf_fini(&w.log);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +341,8 @@ int main(void)
         cmocka_unit_test(test_first_value_is_stored_once_and_logged_after_a_fault_at_any_step),
         cmocka_unit_test(test_rejected_value_of_a_deleted_file_brings_no_old_copy_back),
         cmocka_unit_test(test_next_value_ends_an_interrupted_entry),
+        cmocka_unit_test(test_rollback_skips_the_rejected_values_of_killed_runs),
+        cmocka_unit_test(test_rollback_restores_an_edit_by_hand_after_a_killed_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

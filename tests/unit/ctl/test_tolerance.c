@@ -642,9 +642,34 @@ static void test_decisions_during_a_rollback_without_tolerate(void **state)
     }
 }
 
+static void test_version_is_rejected_only_if_no_host_has_applied_it(void **state)
+{
+    static const struct {
+        enum report_state first, second;
+        enum census_verdict verdict;
+    } cases[] = {
+        { REPORT_APPLIED, REPORT_APPLIED, CENSUS_APPLIED },
+        { REPORT_APPLIED, REPORT_PENDING, CENSUS_OPEN },
+        { REPORT_APPLIED, REPORT_HELD, CENSUS_OPEN },
+        { REPORT_FAILED, REPORT_PENDING, CENSUS_OPEN }, /* its file was changed locally */
+        { REPORT_REFUSED, REPORT_PENDING, CENSUS_REJECTED },
+        { REPORT_FAILED, REPORT_HELD, CENSUS_REJECTED },
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct census c;
+        census_init(&c, "v");
+        census_add_host(&c, "a", &(struct report){ .state = cases[i].first, .version = "v" });
+        census_add_host(&c, "b", &(struct report){ .state = cases[i].second, .version = "v" });
+        assert_int_equal(census_judge(&c), cases[i].verdict);
+        census_fini(&c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_version_is_rejected_only_if_no_host_has_applied_it),
         cmocka_unit_test(test_version_that_fails_everywhere_runs_on_at_most_parallel_plus_k_hosts),
         cmocka_unit_test(test_good_version_is_accepted_if_few_enough_hosts_are_sick),
         cmocka_unit_test(test_crashes_leave_no_hold_that_the_publisher_overlooks),
