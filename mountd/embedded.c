@@ -24,6 +24,7 @@
 #include "common/log.h"
 #include "common/log_file.h"
 #include "common/missing_syscall.h"
+#include "common/properties.h"
 #include "common/syscalls.h"
 #include "common/xalloc.h"
 #include "mountd/find_program.h"
@@ -243,8 +244,12 @@ static int write_config(struct embedded *e)
     if (file == NULL) {
         return -errno;
     }
+    struct buf text = BUF_EMPTY;
+    char *data_dir = xasprintf("%s/data", e->dir);
+    properties_format(&text, "dataDir", data_dir);
+    char *data_dir_line = buf_take_str(&text);
     fprintf(file,
-            CONFIG_HEADER "dataDir=%s/data\n"
+            CONFIG_HEADER "%s"
                           "clientPort=%d\n"
                           "clientPortAddress=127.0.0.1\n"
                           "tickTime=1000\n"
@@ -254,7 +259,9 @@ static int write_config(struct embedded *e)
                           "4lw.commands.whitelist=*\n"
                           "autopurge.snapRetainCount=3\n"
                           "autopurge.purgeInterval=1\n",
-            e->dir, e->port, e->admin_port > 0 ? "true" : "false");
+            data_dir_line, e->port, e->admin_port > 0 ? "true" : "false");
+    free(data_dir_line);
+    free(data_dir);
     if (e->admin_port > 0) {
         fprintf(file, "admin.serverPort=%d\n", e->admin_port);
     }

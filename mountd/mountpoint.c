@@ -82,19 +82,38 @@ bool mountpoint_is_automount(const char *path, const char *mountinfo)
     return is_found;
 }
 
+/* Like realpath, but takes each missing component for a directory that is going to be created. */
+static char *resolve_missing(const char *path)
+{
+    char *resolved = realpath(path, NULL);
+    const char *slash = strrchr(path, '/');
+    if (resolved != NULL || slash == NULL || slash == path) {
+        return resolved != NULL ? resolved : xstrdup(path);
+    }
+    char *parent = xstrndup(path, (size_t)(slash - path));
+    char *base = resolve_missing(parent);
+    char *last = strrchr(base, '/');
+    if (strcmp(slash, "/..") == 0 && last != NULL) {
+        *last = '\0';
+    }
+    bool is_name = strcmp(slash, "/..") != 0 && strcmp(slash, "/.") != 0 && slash[1] != '\0';
+    char *joined = xasprintf("%s%s", strcmp(base, "/") == 0 ? "" : base, is_name ? slash : "");
+    resolved = realpath(joined, NULL);
+    free(base);
+    free(parent);
+    if (resolved == NULL) {
+        return joined;
+    }
+    free(joined);
+    return resolved;
+}
+
 bool mountpoint_covers(const char *mountpoint, const char *path)
 {
-    char *existing = xstrdup(path);
-    char *resolved = realpath(existing, NULL);
-    for (char *slash; !resolved && (slash = strrchr(existing, '/')) != NULL && slash > existing;) {
-        *slash = '\0';
-        resolved = realpath(existing, NULL);
-    }
+    char *name = resolve_missing(path);
     size_t len = strlen(mountpoint);
-    const char *name = resolved ? resolved : path;
     bool covers = strncmp(name, mountpoint, len) == 0 && (name[len] == '/' || name[len] == '\0');
-    free(resolved);
-    free(existing);
+    free(name);
     return covers;
 }
 

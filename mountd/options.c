@@ -81,6 +81,22 @@ static bool is_mount_helper(const char *program)
     return strncmp(slash != NULL ? slash + 1 : program, "mount.", 6) == 0;
 }
 
+/* libfuse drops the backslash before any character in a list of options. Returns the list with the
+ * backslash of each \xNN doubled, because systemd-escape puts that sequence into file names. */
+static char *protect_hex_escapes(const char *list)
+{
+    struct buf out = BUF_EMPTY;
+    for (const char *at = list; *at; at++) {
+        if (at[0] == '\\' && at[1] == 'x' && strspn(at + 2, "0123456789abcdef") >= 2) {
+            buf_append_str(&out, "\\");
+        } else if (at[0] == '\\' && at[1] != '\0') {
+            buf_append(&out, at++, 1);
+        }
+        buf_append(&out, at, 1);
+    }
+    return buf_take_str(&out);
+}
+
 /* Copies the command line, without the switches that mount(8) adds to a helper's. -n, -v and -w ask for nothing: zkfs writes no
  * mtab, prints its warnings anyway, and gets rw as an option. */
 static int args_copy(struct mountd_options *o, int argc, char *argv[], struct fuse_args *args,
@@ -106,9 +122,12 @@ static int args_copy(struct mountd_options *o, int argc, char *argv[], struct fu
             o->fs.is_sloppy = o->fs.is_sloppy || strchr(arg, 's') != NULL;
             continue;
         }
-        if (fuse_opt_add_arg(args, arg) != 0) {
+        bool is_list = strncmp(arg, "-o", 2) == 0 || strcmp(argv[i - 1], "-o") == 0;
+        char *copy = is_list ? protect_hex_escapes(arg) : xstrdup(arg);
+        if (fuse_opt_add_arg(args, copy) != 0) {
             xalloc_fail();
         }
+        free(copy);
     }
     return 0;
 }

@@ -47,7 +47,8 @@ def test_own_configuration_is_replaced(bench, embedded, text):
     assert config.read_text().startswith(f"{HEADER}dataDir={config.parent}/data\n")
 
 
-@pytest.mark.parametrize("option", ["--embedded=data", "--embedded=data/a/b", "--embedded=link/a", "--embedded=.", "--embedded"])
+@pytest.mark.parametrize("option", ["--embedded=data", "--embedded=data/a/b", "--embedded=link/a", "--embedded=.", "--embedded",
+                                    "--embedded=missing/../data/a", "--embedded=a/./b/../../link/a"])
 def test_data_below_the_mount_point_are_refused(bench, option):
     point = bench.path("data")
     point.mkdir()
@@ -75,3 +76,13 @@ def test_paths_that_work_are_accepted(bench):
     mount.start()
     wait_for("the pid file is written", lambda: mount.read("pid") == b"%d\n" % mount.process.pid, ignoring=NO_FILE)
     mount.close()
+
+
+def test_backslashes_of_systemd_escape_stay_in_paths(bench):
+    name = r"my\x2dapp"
+    mount = Mount(bench, None, arguments=[f"--embedded={name}"], options=[f"pid_file={name}.pid"])
+    mount.start().write("f", b"kept")
+    wait_for("the pid file is written", bench.path(f"{name}.pid").exists)
+    mount.close()
+    assert any(b"kept" in log.read_bytes() for log in bench.path(name).glob("data/version-2/log.*"))
+    assert not list(bench.folder.glob("myx2d*"))
