@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/login_files.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/xalloc.h"
@@ -62,7 +63,11 @@ static bool read_all(struct login_files *f, struct security *s, char **error)
 
 bool login_files_reload(struct login_files *f, struct security *s, char **error)
 {
-    if (!security_has_login(s) || !have_changed(f)) {
+    if (!security_has_login(s)) {
+        return false;
+    }
+    bool is_retry = !have_changed(f);
+    if (is_retry && !f->has_failed) {
         return false;
     }
     struct security now;
@@ -73,7 +78,11 @@ bool login_files_reload(struct login_files *f, struct security *s, char **error)
         struct security old = *s;
         *s = now;
         now = old;
+    } else if (is_retry) {
+        free(*error);
+        *error = NULL;
     }
+    f->has_failed = !ok;
     security_fini(&now);
     return ok;
 }

@@ -59,6 +59,17 @@ static bool add(STACK_OF(X509) * to, X509 *certificate)
     return certificate != NULL;
 }
 
+/* Takes the key. Returns false if it is NULL. */
+static bool add_key(struct tls_file *f, EVP_PKEY *key)
+{
+    if (!f->key) {
+        f->key = key;
+    } else if (key) {
+        buf_append(&f->later_keys, &key, sizeof(EVP_PKEY *));
+    }
+    return key != NULL;
+}
+
 /* Moves the certificates of a PKCS7 bundle to the stack, and frees the bundle. Returns false if the
  * bundle is NULL or is of a type that holds no certificates. */
 static bool add_pkcs7(STACK_OF(X509) * to, PKCS7 *bundle)
@@ -86,10 +97,10 @@ static bool read_pem_block(const struct input *in, const struct pem_reader *r)
         ok = add(f->certificates, PEM_read_bio_X509_AUX(bio, NULL, give_password, NULL));
     } else if (strcmp(r->label, PEM_STRING_PKCS7) == 0) {
         ok = add_pkcs7(f->certificates, PEM_read_bio_PKCS7(bio, NULL, give_password, NULL));
-    } else if (strstr(r->label, "PRIVATE KEY") && !f->key) {
+    } else if (strstr(r->label, "PRIVATE KEY")) {
         /* An encrypted key that cannot be decrypted is not an error here, because a trust store may
          * contain a key whose password is not configured. */
-        f->key = PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)in->password);
+        add_key(f, PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)in->password));
         ok = f->key || strstr(r->label, "ENCRYPTED") ||
              memchr(buf_head(&r->block), ':', buf_readable(&r->block));
     }
@@ -138,25 +149,35 @@ static STACK_OF(PKCS12_SAFEBAG) * unpack_bags(PKCS7 *safe, const char *password)
     return bags || *password ? bags : PKCS12_unpack_p7encdata(safe, NULL, 0);
 }
 
-/* Returns the certificates that keytool marked as trusted entries. This function unpacks the PKCS12
- * bags itself, because PKCS12_parse drops the attribute that carries the mark. */
-static STACK_OF(X509) * find_trusted_entries(const PKCS12 *p12, const char *password)
+static EVP_PKEY *decrypt_key(const PKCS12_SAFEBAG *bag, const char *password)
 {
-    STACK_OF(X509) *trusted = sk_X509_new_null();
+    PKCS8_PRIV_KEY_INFO *info = PKCS12_decrypt_skey(bag, password, -1);
+    EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
+    PKCS8_PRIV_KEY_INFO_free(info);
+    return key;
+}
+
+/* Reads what PKCS12_parse drops: the mark of keytool's trusted entries, and every private key but
+ * the first. */
+static void read_entries(struct tls_file *f, const PKCS12 *p12, const char *password)
+{
     STACK_OF(PKCS7) *safes = PKCS12_unpack_authsafes(p12);
-    xalloc_check(trusted != NULL);
+    int key_count = 0;
+    f->trusted = sk_X509_new_null();
+    xalloc_check(f->trusted != NULL);
     for (int i = 0; i < sk_PKCS7_num(safes); i++) {
         STACK_OF(PKCS12_SAFEBAG) *bags = unpack_bags(sk_PKCS7_value(safes, i), password);
         for (int k = 0; k < sk_PKCS12_SAFEBAG_num(bags); k++) {
             const PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, k);
             if (is_trusted_entry(bag)) {
-                add(trusted, PKCS12_SAFEBAG_get1_cert(bag));
+                add(f->trusted, PKCS12_SAFEBAG_get1_cert(bag));
+            } else if (PKCS12_SAFEBAG_get_nid(bag) == NID_pkcs8ShroudedKeyBag && key_count++ > 0) {
+                add_key(f, decrypt_key(bag, password));
             }
         }
         sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
     }
     sk_PKCS7_pop_free(safes, PKCS7_free);
-    return trusted;
 }
 
 /* Loads OpenSSL's legacy provider, which contains RC2. Java's keytool encrypted certificates with
@@ -183,7 +204,7 @@ static bool read_pkcs12(const struct input *in, PKCS12 *p12)
         while (sk_X509_num(others) > 0) {
             add(f->certificates, sk_X509_shift(others));
         }
-        f->trusted = find_trusted_entries(p12, in->password);
+        read_entries(f, p12, in->password);
     } else if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE) {
         fail(in, "its password does not open it");
     } else {
@@ -205,12 +226,7 @@ static bool read_der_key(const struct input *in, const uint8_t *object, long len
     PKCS8_PRIV_KEY_INFO *info = encrypted ? PKCS8_decrypt(encrypted, in->password, -1) : NULL;
     at = object;
     EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : d2i_AutoPrivateKey(NULL, &at, len);
-    bool is_key = key || encrypted;
-    if (in->out->key) {
-        EVP_PKEY_free(key);
-    } else {
-        in->out->key = key;
-    }
+    bool is_key = add_key(in->out, key) || encrypted;
     PKCS8_PRIV_KEY_INFO_free(info);
     X509_SIG_free(encrypted);
     return is_key;
@@ -319,10 +335,27 @@ bool tls_file_read(struct tls_file *f, const char *path, const char *password, c
     return ok;
 }
 
+EVP_PKEY *tls_file_find_key(const struct tls_file *f, const X509 *certificate)
+{
+    EVP_PKEY *const *later = (const void *)f->later_keys.data;
+    size_t count = f->later_keys.len / sizeof(EVP_PKEY *);
+    EVP_PKEY *key = f->key;
+    for (size_t i = 0; key && X509_check_private_key(certificate, key) != 1; i++) {
+        key = i < count ? later[i] : NULL;
+    }
+    ERR_clear_error();
+    return key;
+}
+
 void tls_file_fini(struct tls_file *f)
 {
+    EVP_PKEY **later = (void *)f->later_keys.data;
+    for (size_t i = 0; i < f->later_keys.len / sizeof(EVP_PKEY *); i++) {
+        EVP_PKEY_free(later[i]);
+    }
+    buf_fini(&f->later_keys);
     EVP_PKEY_free(f->key);
     sk_X509_pop_free(f->certificates, X509_free);
     sk_X509_pop_free(f->trusted, X509_free);
-    *f = (struct tls_file){ NULL, NULL, NULL };
+    *f = (struct tls_file){ .key = NULL };
 }

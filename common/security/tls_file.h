@@ -10,10 +10,13 @@
 #include <openssl/x509.h>
 #include <stdbool.h>
 
+#include "common/buf.h"
+
 /* The contents of a key store or trust store file. The struct owns all of its members. */
 struct tls_file {
-    /* NULL if the file has no private key, or if the password does not decrypt the key. */
+    /* The first private key that the password decrypts, or NULL. */
     EVP_PKEY *key;
+    struct buf later_keys; /* an array of EVP_PKEY * */
     /* The certificates in the order of the file, except that for PKCS12 the private key's
      * certificate comes first. */
     STACK_OF(X509) * certificates;
@@ -26,5 +29,8 @@ struct tls_file {
  * number if there is one, and the cause. Call tls_file_fini whether or not the call succeeded. */
 bool tls_file_read(struct tls_file *f, const char *path, const char *password, char **error);
 void tls_file_fini(struct tls_file *f);
+
+/* Returns the file's private key that belongs to the certificate, or NULL. The key is borrowed. */
+EVP_PKEY *tls_file_find_key(const struct tls_file *f, const X509 *certificate);
 
 #endif

@@ -10,14 +10,14 @@
 #include "common/log.h"
 #include "common/security/crl.h"
 
-enum { LOOK_MS = 1000, EXPIRY_CHECK_MS = 60 * 1000, TURN_US_MAX = 4000 };
+enum { LOOK_MS = 1000, RETRY_MS = 3000, EXPIRY_CHECK_MS = 60 * 1000, TURN_US_MAX = 4000 };
 
 static void stamp_file(const char *path, struct tls_file_stamp *out)
 {
     struct stat st;
     memset(out, 0, sizeof(*out)); /* they are compared as bytes */
     if (path && stat(path, &st) == 0) {
-        out->mtime = st.st_mtim;
+        out->ctime = st.st_ctim;
         out->size = st.st_size;
         out->ino = st.st_ino;
     }
@@ -74,20 +74,21 @@ static bool use_pending(struct tls_source *s, int64_t now)
     return true;
 }
 
-static void read_again(struct tls_source *s)
+static void read_again(struct tls_source *s, bool is_retry)
 {
     char *error = NULL;
     tls_context_unref(s->pending);
     s->pending = tls_context_load(s->options, &error);
+    s->retry_ms = s->pending ? 0 : clock_now_ms() + RETRY_MS;
     int64_t now = now_s();
     if (s->pending && !use_pending(s, now)) {
         error = tls_validity_describe(&s->pending->validity, s->options->key_store.location, now);
     }
-    if (error) {
+    if (error && (s->pending || !is_retry)) {
         log_error("net", "%s: keeping the old certificates, the new ones cannot be used: %s",
                   s->name, error);
-        free(error);
     }
+    free(error);
 }
 
 static void set_timer(struct tls_source *s)
@@ -102,7 +103,9 @@ static void look_at_files(struct tls_source *s)
     stamp_all(s->options, now);
     if (memcmp(now, s->stamps, sizeof(now)) != 0) {
         memcpy(s->stamps, now, sizeof(now));
-        read_again(s);
+        read_again(s, false);
+    } else if (s->retry_ms != 0 && clock_now_ms() >= s->retry_ms) {
+        read_again(s, true);
     } else if (s->pending) {
         use_pending(s, now_s());
     }

@@ -6,7 +6,8 @@
  * Where the connections of one kind of port get their TLS context from. If it is to be so, the files are
  * looked at once a second, and when one has changed they are read again: connections from then on have the
  * new certificates, those that there are keep theirs. Files that cannot be used leave everything as it is,
- * with one line in the log. So does a certificate that has expired or is not valid yet, while the current one is valid.
+ * with one line in the log, and are tried again every few seconds. A certificate that has expired or is not valid yet
+ * does not replace a valid one.
  * A certificate that is about to expire is logged once a day.
  *
  * It also says how much of a turn handshakes may take, for each costs a signature, of a millisecond with
@@ -25,7 +26,7 @@ enum { TLS_SOURCE_FILES = 4 };
 
 /* What tells one version of a file from another. */
 struct tls_file_stamp {
-    struct timespec mtime;
+    struct timespec ctime; /* which a new owner or mode changes too */
     int64_t size;
     uint64_t ino; /* 0: it is not there */
 };
@@ -42,6 +43,7 @@ struct tls_source {
     struct revocation *revocation;    /* owned; NULL: nobody is asked for it */
     struct loop_timer timer;
     struct tls_file_stamp stamps[TLS_SOURCE_FILES]; /* of what was read last, or could not be */
+    int64_t retry_ms;                 /* when to read the same files again; 0: they could be used */
     int64_t turn_ms;                  /* the turn that spent_us belongs to */
     int64_t spent_us;                 /* on handshakes */
 };

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Key stores and trust stores in the forms in which users save them: read as meant, or refused with file, line and cause."""
+import resource
+import socket
+import ssl
 import textwrap
 
 import pytest
 from cryptography.hazmat.primitives.serialization import (BestAvailableEncryption, Encoding, NoEncryption,
                                                           PrivateFormat, pkcs7, pkcs12)
 from harness.bench import ZKCLI, ZKSERVER
-from harness.pki import LOCALHOST, Identity
+from harness.pki import DAY, LOCALHOST, Identity
 from harness.ports import free_port
+from harness.waiting import wait_for
 
 CA, OTHER = Identity("CA", is_ca=True), Identity("other", is_ca=True)
 SERVER, CLIENT = Identity("server", CA, [LOCALHOST]), Identity("client", CA)
@@ -111,3 +115,49 @@ def test_files_that_are_refused(bench, new_server):
         path.write_bytes(content)
         done = bench.run([ZKSERVER, "check-config", server.config], check=False)
         assert done.returncode == 2 and f"error: ssl: {path}{error}" in done.stdout
+
+
+def start_with_key_store(new_server, store, **settings):
+    """Returns a function that fetches the certificate which the server presents, after checking its chain."""
+    port = free_port()
+    server = new_server("zkserver", secureClientPort=port, ssl__clientAuth="none", ssl__keyStore__location=store, **settings).start()
+
+    def fetch(authority=CA.pem()):
+        with socket.create_connection(("127.0.0.1", port)) as plain:
+            with ssl.create_default_context(cadata=authority.decode()).wrap_socket(plain, server_hostname="localhost") as secure:
+                return secure.getpeercert(binary_form=True)
+
+    return server, fetch
+
+
+@pytest.mark.parametrize("since, until", [(-400 * DAY, -DAY), (-DAY, DAY), (DAY, 900 * DAY)], ids=["expired", "expiring", "future"])
+@pytest.mark.parametrize("is_first", [True, False])
+def test_key_store_with_two_entries_presents_the_one_that_lasts(bench, new_server, since, until, is_first):
+    entries = [Identity("server", Identity("below", CA, is_ca=True), [LOCALHOST], **dates) for dates in ({}, {"since": since, "until": until})]
+    texts = [entry.write(bench.path("store")).read_bytes() for entry in entries]
+    bench.path("store").write_bytes(b"".join(texts if is_first else texts[::-1]))
+    assert start_with_key_store(new_server, bench.path("store"))[1]() == der(entries[0])
+
+
+@pytest.mark.apache
+def test_key_store_that_keytool_has_renewed_presents_the_valid_entry(bench, new_server):
+    keytool = "keytool -J-XX:TieredStopAtLevel=1 -keystore store -storepass example"
+    for alias, start in ("expired", "-400d"), ("valid", "-1d"):
+        bench.sh(f"{keytool} -genkeypair -keyalg EC -validity 365 -alias {alias} -dname CN={alias} -ext san=dns:localhost -startdate {start}")
+    bench.sh(f"{keytool} -exportcert -rfc -alias valid -file valid.pem")
+    valid = bench.path("valid.pem").read_bytes()
+    _, fetch = start_with_key_store(new_server, bench.path("store"), ssl__keyStore__password="example")
+    assert fetch(valid) == ssl.PEM_cert_to_DER_cert(valid.decode())
+
+
+def test_renewal_that_could_not_be_read_is_tried_again(bench, new_server):
+    """The failure, a lack of descriptors, ends without any change of the file."""
+    bench.expect_log("keeping the old certificates")
+    server, fetch = start_with_key_store(new_server, SERVER.write(bench.path("store")), client__certReload="true")
+    limit = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (3, limit[1]))
+    renewed = Identity("server", CA, [LOCALHOST])
+    renewed.write(bench.path("store"))
+    wait_for("the reload fails", lambda: "keeping the old certificates" in server.process.log())
+    resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limit)
+    wait_for("the renewal is presented", lambda: fetch() == der(renewed), pause=0.2)
