@@ -322,6 +322,8 @@ static bool begin_command(struct http_request *r, const char *name)
     state->command = command;
     r->state = state;
     r->q.answer = answer_command;
+    r->q.visitor = xcalloc(1, sizeof(*r->q.visitor));
+    http_request_credentials(r, &r->q.visitor->user, &r->q.visitor->password);
     admin_command_ask(command, http_request_argument(r, "traceMask"), &r->q);
     return true;
 }

@@ -11,23 +11,74 @@
 #include <unistd.h>
 
 #include "common/host_lookup.h"
+#include "common/list.h"
 #include "common/listening.h"
 #include "common/xalloc.h"
+
+/* libmicrohttpd stops accepting at its own limit, so that limit leaves room for the connections that
+ * make_room has shut down. */
+enum { CLOSING_CONNECTIONS_MAX = 20 };
 
 struct http_port {
     struct http_port_options options;
     struct MHD_Daemon *daemon;
     struct thread_queue arrivals; /* struct guest, of http_port_adopt */
     struct guest *guests;         /* taken from there, and not begun by libmicrohttpd yet */
+    struct list connections;      /* struct guest, the least recently active first */
+    int connection_count;         /* of that list */
 };
 
-/* What is known of an adopted connection. libmicrohttpd keeps it, as the connection's context. */
+/* What is known of a connection. libmicrohttpd keeps it, as the connection's context. */
 struct guest {
     struct queue_item item; /* first */
     struct guest *next;     /* in guests */
     int fd;
-    char *subject; /* owned */
+    char *subject;    /* owned */
+    struct list link; /* in connections, unless it has been shut down */
+    bool is_busy;     /* a request has begun, and its response has not been sent */
 };
+
+/* ---- the limit on connections ---------------------------------------------------------------- */
+
+static struct guest *guest_of(struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+static void note_activity(struct http_port *port, struct MHD_Connection *connection, bool is_busy)
+{
+    struct guest *g = guest_of(connection);
+    g->is_busy = is_busy;
+    if (!list_is_empty(&g->link)) {
+        list_remove(&g->link);
+        list_push_back(&port->connections, &g->link);
+    }
+}
+
+static void forget_connection(struct http_port *port, struct guest *g)
+{
+    if (!list_is_empty(&g->link)) {
+        list_remove(&g->link);
+        list_init(&g->link);
+        port->connection_count--;
+    }
+}
+
+/* Ends the connection that has been idle the longest, or else the one whose request has stalled the
+ * longest. Otherwise any client could keep the health probes out. */
+static void make_room(struct http_port *port)
+{
+    struct guest *oldest = list_entry(port->connections.next, struct guest, link);
+    list_for_each (it, &port->connections) {
+        struct guest *g = list_entry(it, struct guest, link);
+        if (!g->is_busy) {
+            oldest = g;
+            break;
+        }
+    }
+    shutdown(oldest->fd, SHUT_RDWR);
+    forget_connection(port, oldest);
+}
 
 /* ---- a request ------------------------------------------------------------------------------- */
 
@@ -89,18 +140,10 @@ static const char *header(const struct http_request *r, const char *name)
     return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
 }
 
-static const char *subject_of(const struct http_request *r)
-{
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    const struct guest *g = info ? info->socket_context : NULL;
-    return g ? g->subject : NULL;
-}
-
 bool http_request_asker(const struct http_request *r, struct admin_credentials *out)
 {
     const char *scheme = header(r, MHD_HTTP_HEADER_AUTHORIZATION);
-    const char *subject = subject_of(r);
+    const char *subject = guest_of(r->connection)->subject;
     if (scheme && strcmp(scheme, "ip") == 0) {
         http_request_address(r, &out->address);
     } else if (scheme && strcmp(scheme, "x509") == 0 && subject) {
@@ -237,6 +280,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 {
     (void)version;
     struct http_request *r = *state;
+    note_activity(arg, connection, true);
     if (!r) {
         r = xcalloc(1, sizeof(*r));
         r->port = arg;
@@ -263,9 +307,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 static void on_end(void *arg, struct MHD_Connection *connection, void **state,
                    enum MHD_RequestTerminationCode how)
 {
-    (void)arg;
-    (void)connection;
     (void)how;
+    note_activity(arg, connection, false);
     struct http_request *r = *state;
     if (r) {
         if (r->has_file) {
@@ -333,13 +376,20 @@ static void on_connection(void *arg, struct MHD_Connection *connection, void **c
 {
     struct http_port *port = arg;
     if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
+        forget_connection(port, *context);
         guest_free(*context);
         return;
     }
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+    int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     take_arrivals(port);
-    *context = info ? find_guest(port, info->connect_fd) : NULL;
+    struct guest *g = find_guest(port, fd);
+    *context = g = g ? g : xcalloc(1, sizeof(*g));
+    g->fd = fd;
+    if (port->connection_count == HTTP_CONNECTIONS_MAX) {
+        make_room(port);
+    }
+    list_push_back(&port->connections, &g->link);
+    port->connection_count++;
 }
 
 /* ---- the port -------------------------------------------------------------------------------- */
@@ -360,7 +410,8 @@ static int listen_on(const char *host, int port)
 /* Its thread inherits the mask: signals are for the main thread. fd: -1: it listens nowhere. */
 static struct MHD_Daemon *start_daemon(struct http_port *port, int fd)
 {
-    unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME |
+    /* With epoll, libmicrohttpd 0.9.75 misses some closes. */
+    unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME |
                      (fd < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
     struct MHD_OptionItem listening[] = { { MHD_OPTION_LISTEN_SOCKET, fd, NULL },
                                           { MHD_OPTION_END, 0, NULL } };
@@ -371,9 +422,9 @@ static struct MHD_Daemon *start_daemon(struct http_port *port, int fd)
     struct MHD_Daemon *daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, on_request, port, MHD_OPTION_ARRAY,
         fd < 0 ? &listening[1] : listening, MHD_OPTION_CONNECTION_LIMIT,
-        (unsigned)HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned)(HTTP_CONNECTIONS_MAX + CLOSING_CONNECTIONS_MAX), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)(port->options.idle_timeout_ms + 999) / 1000, MHD_OPTION_NOTIFY_COMPLETED, on_end,
-        NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, port, MHD_OPTION_END);
+        port, MHD_OPTION_NOTIFY_CONNECTION, on_connection, port, MHD_OPTION_END);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     return daemon;
 }
@@ -386,6 +437,7 @@ int http_port_open(const struct http_port_options *options, struct http_port **o
     }
     struct http_port *port = xcalloc(1, sizeof(*port));
     port->options = *options;
+    list_init(&port->connections);
     int err = thread_queue_init(&port->arrivals);
     if (err < 0) {
         goto err_fd;

@@ -20,7 +20,7 @@
 
 struct http_port;
 
-/* Enough for dashboards and probes, and no burden. */
+/* Enough for dashboards and probes, and no burden. A further connection ends the one that has been idle the longest. */
 enum { HTTP_CONNECTIONS_MAX = 100 };
 
 enum http_method { HTTP_GET, HTTP_POST, HTTP_PUT, HTTP_DELETE, HTTP_OTHER };

@@ -6,6 +6,10 @@
 void question_fini(struct question *q)
 {
     free(q->members);
+    if (q->visitor) {
+        admin_credentials_fini(q->visitor);
+        free(q->visitor);
+    }
     znode_view_free(q->znode);
     znode_edit_free(q->edit);
     backup_free(q->backup);

@@ -11,6 +11,7 @@
  * A question belongs to the thread that has it; answer() ends it, or hands it on.
  */
 #include "common/thread_queue.h"
+#include "server/admin/admin_credentials.h"
 #include "server/admin/backup.h"
 #include "server/admin/lists.h"
 #include "server/admin/rollback.h"
@@ -32,6 +33,8 @@ struct question {
     unsigned wanted;        /* bits of enum list_kind */
     enum question_action action;
     int64_t trace_mask;
+    /* owned; a visitor of the admin port, whose lists are limited to what that login admits. NULL: no limit */
+    struct admin_credentials *visitor;
     struct znode_view *znode; /* owned; NULL: none is asked for */
     struct znode_edit *edit;  /* likewise; answered when it is made, or refused */
     struct backup *backup;    /* likewise; answered when it is written */

@@ -225,10 +225,25 @@ static void on_owner(void *arg, uint32_t events)
 
 /* ---- accepting ------------------------------------------------------------------------------- */
 
+/* Ends the oldest connection whose handshake is unfinished, or that the owner has closed. */
+static void make_room(struct tls_terminator *f)
+{
+    list_for_each (it, &f->relays) {
+        struct relay *r = list_entry(it, struct relay, link);
+        if (r->owners_end >= 0 || r->owner_is_done) {
+            relay_free(r);
+            return;
+        }
+    }
+}
+
 static void on_accept(void *arg, int fd, const struct sockaddr_storage *address)
 {
     struct tls_terminator *f = arg;
     int pair[2];
+    if (f->relay_count >= f->options.connections_max) {
+        make_room(f);
+    }
     if (f->relay_count >= f->options.connections_max ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) < 0) {
         if (quiet_may_tell(&f->refusals, f->loop.now_ms)) {

@@ -23,7 +23,9 @@ struct tls_terminator_options {
     enum channel_mode mode; /* whether to accept only TLS, or both TLS and plain connections */
     const struct tls_options *tls;
     bool reloads;        /* reload the key and trust stores when their files change */
-    int connections_max; /* connections beyond this number are closed at once */
+    /* A connection beyond this number replaces the oldest one that the owner is not serving. If
+     * there is none, it is closed at once. */
+    int connections_max;
     /* Called on the terminator's thread after each handshake. The callee owns fd. certificate is
      * the client's certificate, which is borrowed, or NULL if the client presented none. */
     void (*take)(void *arg, int fd, const struct sockaddr_storage *client, const X509 *certificate);

@@ -301,6 +301,7 @@ void admin_stop(struct admin *admin)
     admin_write_stop(admin);
     admin_on_snapshot(admin, 0, -ECANCELED);
     buf_fini(&admin->copy.path);
+    buf_fini(&admin->copy.id_bytes);
     struct question *q = admin->copy.question;
     admin->copy.question = NULL;
     for (; q || (q = take_waiting(admin)) != NULL; q = NULL) {

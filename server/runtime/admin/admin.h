@@ -20,6 +20,8 @@
 
 /* The progress of copying lists of server state, such as sessions or watches, for an admin request.
  * The copying is spread over several iterations of the event loop. */
+struct admin;
+
 struct list_copy {
     struct question *question; /* the request being served, or NULL if there is none */
     int stage;                 /* which table is being copied */
@@ -27,6 +29,9 @@ struct list_copy {
     int32_t budget;            /* how many more entries may be copied in this loop iteration */
     int32_t tick_ms;
     struct buf path; /* a temporary buffer for znode paths */
+    const struct admin *admin;
+    struct vec ids; /* of the question's visitor; they point into id_bytes */
+    struct buf id_bytes;
 };
 
 struct http_listener {

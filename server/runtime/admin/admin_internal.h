@@ -49,6 +49,10 @@ bool admin_lists_step(const struct admin *admin, struct list_copy *g);
 
 /* ---- znode_read.c, znode_write.c ---- */
 
+/* Returns true if the client port would admit a client that has only these ids. */
+bool admin_admits(const struct admin *admin, struct vec ids);
+/* Returns true if such a client may list each existing directory above the path. */
+bool admin_may_list(const struct admin *admin, struct vec ids, struct slice path);
 /* Reads the znode at v->path, and stores the result in v. Returns true if the function has done
  * enough work for one iteration of the event loop. The caller must then call it again in a later
  * iteration. */

@@ -67,7 +67,8 @@ static int open_tls(const struct wanted_port *w, struct http_listener *e)
         .mode = w->mode,
         .tls = &w->tls,
         .reloads = w->reloads,
-        .connections_max = HTTP_CONNECTIONS_MAX,
+        /* Half of them are for handshakes, since the HTTP server limits the others. */
+        .connections_max = 2 * HTTP_CONNECTIONS_MAX,
         .take = serve_client,
         .arg = e->http,
     };

@@ -114,6 +114,14 @@ static void gather_session(struct hlink *link, void *arg)
     }
 }
 
+static void add_path(const struct list_copy *g, struct path_list *list, int64_t session_id,
+                     struct slice path)
+{
+    if (!g->question->visitor || admin_may_list(g->admin, g->ids, path)) {
+        path_list_add(list, session_id, path);
+    }
+}
+
 static void gather_owner(struct hlink *link, void *arg)
 {
     struct list_copy *g = arg;
@@ -121,8 +129,8 @@ static void gather_owner(struct hlink *link, void *arg)
     list_for_each (it, &owner->nodes) {
         buf_reset(&g->path);
         znode_append_path(&list_entry(it, struct owned_znode, by_owner)->node, &g->path);
-        path_list_add(&g->question->lists.ephemerals, owner->session_id,
-                      (struct slice){ g->path.data, (int32_t)g->path.len });
+        add_path(g, &g->question->lists.ephemerals, owner->session_id,
+                 (struct slice){ g->path.data, (int32_t)g->path.len });
         g->budget--;
     }
 }
@@ -133,7 +141,7 @@ static void gather_watch(void *arg, const struct watcher *watcher, unsigned kind
     struct list_copy *g = arg;
     const struct client *c = list_entry(watcher, struct client, watcher);
     if (kinds & WATCH_ON_DATA) {
-        path_list_add(&g->question->lists.watches, c->session_id, path);
+        add_path(g, &g->question->lists.watches, c->session_id, path);
     }
     g->budget--;
 }
@@ -249,9 +257,15 @@ static void copy_members(struct admin *admin, struct buf *out)
 
 void admin_lists_begin(struct admin *admin, struct list_copy *g, struct question *q)
 {
-    *g = (struct list_copy){ .question = q,
-                             .tick_ms = admin->rt->cfg->tick_time_ms,
-                             .path = BUF_EMPTY };
+    *g = (struct list_copy){
+        .question = q, .tick_ms = admin->rt->cfg->tick_time_ms, .path = BUF_EMPTY, .admin = admin
+    };
+    if (q->visitor) {
+        g->ids = admin_identify(admin, q->visitor->user, q->visitor->password, &g->id_bytes);
+    }
+    if (q->visitor && !admin_admits(admin, g->ids)) {
+        q->wanted &= ~(unsigned)(LIST_CONNECTIONS | LIST_EPHEMERALS | LIST_WATCHES);
+    }
     q->lists.now_ms = clock_now_ms();
     q->lists.wall_ms = clock_wall_ms();
     if (q->wanted & LIST_DIGESTS) {
@@ -283,5 +297,6 @@ bool admin_lists_step(const struct admin *admin, struct list_copy *g)
         }
     }
     buf_fini(&g->path);
+    buf_fini(&g->id_bytes);
     return false;
 }

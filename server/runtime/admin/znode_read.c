@@ -2,6 +2,8 @@
 /* Reads, searches and exports znodes for the status page, with the access checks that apply to a client. */
 #include "server/runtime/admin/admin_internal.h"
 
+#include <string.h>
+
 #include "common/xalloc.h"
 #include "server/admin/znode_view.h"
 #include "common/proto/path.h"
@@ -24,6 +26,25 @@ static bool may_read(const struct admin *admin, struct vec ids, const struct zno
 {
     return acl_permits(admin->rt->peer->config.acl_rules, data_tree_acl(admin->rt->peer->tree, n),
                        PERM_READ, ids);
+}
+
+bool admin_admits(const struct admin *admin, struct vec ids)
+{
+    return is_admitted(admin, ids);
+}
+
+bool admin_may_list(const struct admin *admin, struct vec ids, struct slice path)
+{
+    const struct znode *n = NULL;
+    while (!n && path.len > 1) {
+        const uint8_t *slash = memrchr(path.data, '/', slice_size(path));
+        path.len = slash && slash > path.data ? (int32_t)(slash - path.data) : 1;
+        n = data_tree_find(admin->rt->peer->tree, path);
+    }
+    while (n && may_read(admin, ids, n)) {
+        n = n->parent;
+    }
+    return !n;
 }
 
 /* The child behind which to go on may be gone by now: then from the beginning. */

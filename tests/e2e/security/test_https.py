@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The ports that speak HTTP, by TLS: the admin port, and that of Prometheus."""
+import contextlib
 import re
+import socket
 import ssl
 from urllib.error import URLError
 
@@ -146,4 +148,19 @@ def test_metrics_by_tls(authority, new_server, bench):
             assert not is_refused(plain, "/metrics"), "nobody listens"
         else:
             assert plain.metrics()["znode_count"] > 0
+        server.stop()
+
+
+@pytest.mark.parametrize("shakes_hands", [False, True])
+def test_idle_connections_do_not_silence_the_probes(authority, new_server, shakes_hands):
+    server = new_server("zkserver")
+    context = authority.context(None)
+    port = AdminPort(server, admin__forceHttps="true", **quorum_stores(authority)).by_tls(context)
+    server.start()
+    with contextlib.ExitStack() as stack:
+        for _ in range(220):
+            plain = stack.enter_context(socket.create_connection(("127.0.0.1", port.port)))
+            if shakes_hands:
+                stack.enter_context(context.wrap_socket(plain, server_hostname="localhost"))
+        assert port.get("/live").status == 200
         server.stop()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The admin port: Apache's AdminServer beside ours, probes."""
 import base64
+import contextlib
 import json
 import os
 import re
@@ -8,6 +9,7 @@ import socket
 import subprocess
 
 import pytest
+from kazoo.security import make_digest_acl
 from harness import rawzk as z
 from harness.admin import (
     CHARTED,
@@ -406,6 +408,49 @@ def test_zkserver_stops_with_requests_under_way(new_server):
         for _ in range(50):
             sock.sendall(b"GET /commands/dump HTTP/1.1\r\nHost: x\r\n\r\n")
         assert server.stop() == 0
+
+
+@pytest.mark.parametrize("sent", [b"", b"GET /re", b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n", b"POST / HTTP/1.1\r\nContent-Length: 9\r\n\r\n"],
+                         ids=["nothing", "half a line", "a request", "no body"])
+def test_idle_connections_do_not_silence_the_probes(new_server, sent):
+    server = new_server("zkserver")
+    port = AdminPort(server, admin__idleTimeout=NEVER_MS)
+    server.start()
+    with contextlib.ExitStack() as stack:
+        for _ in range(300):
+            stack.enter_context(socket.create_connection(("127.0.0.1", port.port))).sendall(sent)
+        assert [port.get(path).status for path in ("/live", "/ready", "/metrics")] == [200] * 3
+
+
+def test_commands_list_only_the_paths_that_the_visitor_could_list(new_server):
+    server = new_server("zkserver")
+    port = AdminPort(server)
+    zk = server.start().client()
+    zk.add_auth("digest", "bob:pw")
+    zk.create("/open")
+    zk.create("/closed", acl=[make_digest_acl("bob", "pw", all=True)])
+    zk.create("/closed/open")
+    for directory in "/open", "/closed", "/closed/open":
+        zk.create(f"{directory}/member", ephemeral=True)
+        zk.exists(f"{directory}/missing/file", watch=lambda event: None)
+
+    def listed(command, **headers):
+        return sorted(re.findall(r'"(/[a-z/]*?)/m[a-z/]*"', port.get(f"/commands/{command}", **headers).text))
+
+    for command in "dump", "watches", "watches_by_path":
+        assert listed(command) == listed(command, Authorization="digest bob:wrong") == ["/open"]
+        assert listed(command, Authorization="digest bob:pw") == ["/closed", "/closed/open", "/open"]
+
+
+def test_commands_show_no_client_to_a_visitor_who_could_not_connect(new_server):
+    server = new_server("zkserver", enforce__auth__enabled="true", enforce__auth__schemes="digest")
+    port = AdminPort(server)
+    conn = server.start().raw()
+    conn.auth("digest", b"bob:pw")
+    conn.ok(z.CREATE, z.create_body("/member", b"", flags=1))
+    for command, text in ("dump", "/member"), ("connections", "127.0.0.1"):
+        assert text not in port.get(f"/commands/{command}").text
+        assert text in port.get(f"/commands/{command}", Authorization="digest bob:pw").text
 
 
 def test_a_share_of_the_clients_is_sent_away(new_server):
