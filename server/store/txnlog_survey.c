@@ -9,6 +9,16 @@
 /* How far beyond the next valid record the end of a damaged one is sought, in case that record is
  * inside its value. Without a limit, each damaged place would cost a reading of the whole file. */
 enum { OVERLAP_BYTES_MAX = 4 << 20 };
+/* Once futile searches have read this much more than the file's size, searches stay near the damage. */
+enum { OVERLAP_SPARE_BYTES = 4 * OVERLAP_BYTES_MAX, OVERLAP_BYTES_MIN = 16 << 10 };
+
+/* Returns the offset up to which the end of the damaged record before `next` is sought. */
+static int64_t find_search_limit(const struct txnlog_file *f, struct txnlog_next next)
+{
+    bool may_go_far = f->overlap_bytes < f->size + OVERLAP_SPARE_BYTES;
+    int64_t limit = next.offset + (may_go_far ? OVERLAP_BYTES_MAX : OVERLAP_BYTES_MIN);
+    return next.offset > 0 && limit < f->size ? limit : f->size;
+}
 
 /* Reads the bytes from offset to end as a record, whatever its head and end mark say. Returns false
  * unless they contain a txn. */
@@ -54,20 +64,20 @@ struct txnlog_misframed txnlog_survey_frame(struct txnlog_file *f, int64_t offse
     if (checksum <= 0 || checksum > UINT32_MAX) {
         return none;
     }
-    if (read_as_record(f, offset, end, &record) && record.state == RECORD_OK) {
-        uint8_t mark = record.data[record.len];
-        enum misframed_part part = mark == 0 ? MISFRAMED_ZERO_END_MARK : MISFRAMED_END_MARK;
-        return mark == TXNLOG_END_MARK ? none : (struct txnlog_misframed){ part, record };
+    /* The search comes first, because it stops at the true end, whatever the length claims. */
+    int64_t limit = find_search_limit(f, next);
+    int64_t found = end == next.offset ? 0 : txnlog_file_find_end(f, offset, limit, checksum);
+    if (found > 0 && found != end && read_as_record(f, offset, found, &record) &&
+        record.state == RECORD_OK) {
+        return (struct txnlog_misframed){ MISFRAMED_LENGTH, record };
     }
-    if (end == next.offset) {
+    f->overlap_bytes += end != next.offset && next.offset > 0 ? limit - next.offset : 0;
+    if (end > limit || !read_as_record(f, offset, end, &record) || record.state != RECORD_OK) {
         return none;
     }
-    bool is_near_end = next.offset == 0 || f->size - next.offset < OVERLAP_BYTES_MAX;
-    end = txnlog_file_find_end(f, offset, is_near_end ? f->size : next.offset + OVERLAP_BYTES_MAX,
-                               checksum);
-    return end > 0 && read_as_record(f, offset, end, &record) && record.state == RECORD_OK
-               ? (struct txnlog_misframed){ MISFRAMED_LENGTH, record }
-               : none;
+    uint8_t mark = record.data[record.len];
+    enum misframed_part part = mark == 0 ? MISFRAMED_ZERO_END_MARK : MISFRAMED_END_MARK;
+    return mark == TXNLOG_END_MARK ? none : (struct txnlog_misframed){ part, record };
 }
 
 bool txnlog_survey_guess(struct txnlog_file *f, int64_t offset, struct txnlog_next next,

@@ -5,6 +5,8 @@ import re
 import shutil
 import stat
 import struct
+import subprocess
+import zlib
 
 import pytest
 
@@ -356,3 +358,23 @@ def test_damaged_epoch_file_is_not_to_be_deleted(bench, new_ensemble):
     (member.data / "version-2").mkdir()
     (member.data / "version-2/currentEpoch").write_text("junk")
     assert 'Do not delete or edit them, but follow "Damaged files"' in tool(bench, "start-foreground", member.config, status=1).stderr
+
+
+@pytest.mark.parametrize("offset, garbage", [(60, b"\xaa" * 512), (0, bytes(512)), (9, b"\x30"), (11, b"\x01")],
+                         ids=["sector", "zeros", "long length", "short length"])
+def test_reading_a_log_with_many_damaged_places_costs_in_proportion(stopped, offset, garbage):
+    s = stopped()
+    log = bytearray(s.log.read_bytes()[:s.offset(COUNT + 1)])
+    places = []
+    for zxid in range(COUNT + 1, 8000):
+        txn = struct.pack(">qiqqii2si1000si", 1, zxid, zxid, 0, z.SET_DATA, 2, b"/2", 1000, b"v" * 1000, zxid)
+        places += [len(log) + offset] * (zxid % 16 == 0)
+        log += struct.pack(">qi", zlib.adler32(txn), len(txn)) + txn + b"B"
+    for at in places:
+        log[at:at + len(garbage)] = garbage
+    s.log.write_bytes(log)
+    for words in ["start-foreground", s.server.config], ["txnlog", "dump", "--skip-damage", s.log]:
+        with subprocess.Popen([ZKSERVER, *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
+            with open(f"/proc/{process.pid}/io") as counters:
+                assert len(log) <= int(counters.readline().split()[1]) < 20 * len(log), words[0]
