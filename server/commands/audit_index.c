@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/commands/audit_index.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/line_read.h"
 #include "common/list.h"
 #include "common/proto/path.h"
 #include "common/xalloc.h"
@@ -59,12 +59,12 @@ int audit_index_read(struct htable *index, FILE *log, const char *root)
 {
     char *line = NULL;
     size_t cap = 0;
-    while (getline(&line, &cap, log) >= 0) {
+    ssize_t len;
+    while ((len = line_read(&line, &cap, AUDIT_LINE_BYTES_MAX, log)) > 0) {
         add_line(index, line, root);
     }
-    int rc = feof(log) ? 0 : -errno;
     free(line);
-    return rc;
+    return (int)len;
 }
 
 const struct audit_identity *audit_index_find(const struct htable *index, int64_t zxid,

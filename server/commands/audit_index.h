@@ -16,8 +16,11 @@ struct audit_identity {
     char user[];
 };
 
+enum { AUDIT_LINE_BYTES_MAX = 64 << 20 };
+
 /* Reads a server log, and adds each audited client write to the index if its znode is in the
- * subtree at `root`. Pass "" as root for the whole tree. Returns 0 or -errno. */
+ * subtree at `root`. Pass "" as root for the whole tree. Returns 0, -EFBIG for a line that is too
+ * long, or another -errno. */
 int audit_index_read(struct htable *index, FILE *log, const char *root);
 /* Returns the identity from the audit line that has this zxid and this session id, or NULL if there
  * is no such line. The zxid alone is not enough, because a zxid may be reused after a restore. */

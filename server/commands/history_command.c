@@ -82,7 +82,8 @@ static bool read_audit_log(struct history_run *h, const char *name)
         fclose(log);
     }
     if (rc != 0) {
-        history_tool_note(&h->tool, "cannot read the audit log %s: %s", name, strerror(-rc));
+        history_tool_note(&h->tool, "cannot read the audit log %s: %s", name,
+                          rc == -EFBIG ? "a line is longer than 64 MiB" : strerror(-rc));
     }
     return rc == 0;
 }

@@ -97,6 +97,8 @@ def test_history_takes_identities_from_the_audit_log(bench, own):
     assert users == ["127.0.0.1", "bob\\x09zxid=0x2,127.0.0.1", None]
     assert "pass --audit-log" in tool(bench, server.config, "history", "/a").stderr
     assert "cannot read" in tool(bench, server.config, "history", "--audit-log=none", "/a", status=1).stderr
+    os.truncate(log, 65 << 20)
+    assert "longer than 64 MiB" in tool(bench, server.config, "history", f"--audit-log={log}", "/a", status=1).stderr
 
 
 def write_versions(bench, server):
