@@ -2,11 +2,13 @@
 #include "cli/data_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "common/buf.h"
+#include "common/xalloc.h"
 
 enum { READ_BYTES = 1 << 16 };
 
@@ -87,10 +89,19 @@ bool data_file_read(const char *name, char **data, int *len)
     return true;
 }
 
+/* A new file is private, because the value may be a secret. */
+static FILE *open_private(const char *name)
+{
+    int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
+    xalloc_check(fd < 0 || file);
+    return file;
+}
+
 bool data_file_write(const char *name, const char *data, int len)
 {
     bool is_stdout = strcmp(name, "-") == 0;
-    FILE *file = is_stdout ? stdout : fopen(name, "we");
+    FILE *file = is_stdout ? stdout : open_private(name);
     if (!file) {
         return complain(name, strerror(errno));
     }

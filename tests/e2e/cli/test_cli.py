@@ -139,7 +139,7 @@ def test_every_byte_of_a_file(bench, zkcli):
     bench.path("in").write_bytes(data)
     assert zkcli("create", "-file", "in", "/bytes")[0] == OK
     assert zkcli("get", "-file", "out", "/bytes") == (OK, "", "")
-    assert bench.path("out").read_bytes() == data
+    assert bench.path("out").read_bytes() == data and bench.path("out").stat().st_mode & 0o777 == 0o600
     assert zkcli("set", "-file", "-", "/bytes", stdin="from a pipe")[0] == OK
     assert zkcli("get", "-file", "-", "/bytes") == (OK, "from a pipe", "")
     status, _, err = zkcli("set", "-file", "nothing", "/bytes")
