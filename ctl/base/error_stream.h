@@ -8,7 +8,8 @@
  *
  * Under a limit, the reader counts as stalled if it takes nothing for that long, so a reader that
  * is merely slow loses nothing. Output is then dropped until there is room again, and a notice
- * marks the gap. A request to exit also ends the wait for a stalled reader.
+ * marks the gap, as it does after a write has failed. A request to exit also ends the wait for a
+ * stalled reader.
  */
 #include <stdbool.h>
 #include <stddef.h>

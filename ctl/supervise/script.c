@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -79,8 +80,20 @@ static int open_pipe(struct pollfd *reader, int *writer)
     return 0;
 }
 
-/* Starts the job. pipes[0] receives the read end of its standard output, if that is collected, and
- * pipes[1] the read end of its standard error. */
+/* Returns true if a reload's standard output must go through error_stream_write, so that a failure
+ * of the log cannot fail the reload. That is so if both streams are one log, or the reader is gone. */
+static bool must_relay_output(void)
+{
+    struct stat out;
+    struct stat errors;
+    struct pollfd hangup = { .fd = STDOUT_FILENO };
+    return poll(&hangup, 1, 0) > 0 ||
+           (fstat(STDOUT_FILENO, &out) == 0 && fstat(STDERR_FILENO, &errors) == 0 &&
+            !S_ISCHR(out.st_mode) && out.st_dev == errors.st_dev && out.st_ino == errors.st_ino);
+}
+
+/* Starts the job. pipes[0] receives the read end of its standard output, if that is collected or
+ * relayed, and pipes[1] the read end of its standard error. */
 static int start_job(struct command *c, const struct script_job *job, struct pollfd pipes[2])
 {
     char sh[] = "/bin/sh";
@@ -93,15 +106,17 @@ static int start_job(struct command *c, const struct script_job *job, struct pol
                                    .timeout_ms = job->timeout_ms };
     int *fds = command.fds;
     int err = fds[0] < 0 ? fds[0] : open_pipe(&pipes[1], &fds[2]);
-    if (!err && job->kind == COMMAND_RELOAD) {
-        /* A socket holds less of error_stream_write's small pieces than of large writes. The larger
-         * pipe makes up for that, so that a slow reader does not make the reload time out. */
-        files_grow_pipe(fds[2], RELOAD_PIPE_BYTES);
-    }
-    if (!err && job->output) {
+    if (!err && (job->output || (job->kind == COMMAND_RELOAD && must_relay_output()))) {
         err = open_pipe(&pipes[0], &fds[1]);
     } else if (!err && job->kind != COMMAND_RELOAD) {
         fds[1] = fcntl(fds[2], F_DUPFD_CLOEXEC, 3);
+    }
+    /* A socket holds less of error_stream_write's small pieces than of large writes. The larger
+     * pipes make up for that, so that a slow reader does not make the reload time out. */
+    for (int i = 1; i < 3; i++) {
+        if (job->kind == COMMAND_RELOAD && fds[i] >= 0) {
+            files_grow_pipe(fds[i], RELOAD_PIPE_BYTES);
+        }
     }
     if (!err) {
         err = command_start(c, &command);
@@ -128,9 +143,9 @@ static const char *collect(struct command *c, const struct script_job *job, stru
         bool is_interrupted = (interrupt && fds[2].revents && interrupt->is_due(interrupt->arg)) ||
                               (job->kind == COMMAND_HEALTH && signals_stop());
         is_waiting = command_step(c);
-        if (job->output) {
-            drain(&pipes[0], job->output, false);
-        }
+        struct buf relayed = BUF_EMPTY;
+        drain(&pipes[0], job->output ? job->output : &relayed, !job->output);
+        buf_fini(&relayed);
         drain(&pipes[1], errors, job->kind == COMMAND_RELOAD);
         if (buf_readable(errors) > ERROR_TAIL_BYTES) {
             buf_consume(errors, buf_readable(errors) - ERROR_TAIL_BYTES);
@@ -176,7 +191,7 @@ char *script_run(const struct script_job *job, bool *has_survivor)
         }
     }
     turn_timer_expect(CTL_NEVER);
-    files_close(pipes[0].fd);
+    (job->output ? files_close : relay_rest)(pipes[0].fd);
     relay_rest(pipes[1].fd);
     while (buf_readable(&errors) > 0 && errors.data[errors.len - 1] == '\n') {
         errors.len--;

@@ -174,3 +174,26 @@ def test_log_file_that_pauses_for_longer_than_the_timeout_stays_exact(bench, ctl
     await_applied(2)
     text = zk.get("/log")[0]
     assert text.count(b"v2\n") == 1 and NOTICE not in text
+
+
+@pytest.mark.parametrize("redirection", [">log 2>&1", ">log"])
+def test_reload_that_prints_succeeds_after_the_reader_has_ended(ctl, mount, log, redirection):
+    ctl.start("follow", mount / "conf", "--", "sh", "-c", "echo reloading && cat >live", prefix=["sh", "-c", f'exec "$@" {redirection}', "sh"])
+    ctl.await_lines("live", ["v1"])
+    log.await_text(b"reloading")
+    with open(os.devnull) as null:
+        os.dup2(null.fileno(), log.reader)
+    mount.write("conf", b"v2\n")
+    ctl.await_lines("live", ["v2"])
+    if "2>&1" in redirection:
+        with open(os.open(log.path, os.O_RDONLY | os.O_NONBLOCK)) as reader:
+            os.dup2(reader.fileno(), log.reader)
+        log.await_text(NOTICE + b", because standard error failed: Broken pipe")
+
+
+@pytest.mark.parametrize("has_group", [False, True])
+def test_non_blocking_pipe_loses_nothing(ctl, mount, log, has_group):
+    unblock = "import os, sys; os.dup2(os.open('log', os.O_WRONLY | os.O_NONBLOCK), 2); os.execv(sys.argv[1], sys.argv[1:])"
+    ctl.start("follow", mount / "conf", *["--group", mount / "rollout"] * has_group, "--", "sh", "-c", f"seq {LINES} >numbers; cat numbers >&2",
+              prefix=[sys.executable, "-c", unblock])
+    log.await_text(EXPECTED)
