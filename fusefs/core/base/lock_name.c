@@ -53,7 +53,7 @@ static bool parse_guid(const char *s, size_t len, char out[LOCK_GUID_SIZE])
 }
 
 /* The server prints "%010d": a counter that has wrapped around has a sign among its ten characters. */
-static bool parse_number(const char *s, int32_t *out)
+bool lock_name_parse_number(const char *s, int32_t *out)
 {
     const char *digits = *s == '-' ? s + 1 : s;
     size_t len = strlen(s);
@@ -84,7 +84,7 @@ static bool parse_form(const char *name, enum lock_form form, enum lock_mode mod
     out->form = form;
     out->mode = mode;
     return parse_guid(name + prefix_len, guid_len, out->guid) &&
-           parse_number(name + fixed_len, &out->number);
+           lock_name_parse_number(name + fixed_len, &out->number);
 }
 
 bool lock_name_parse(const char *name, struct lock_entry *out)

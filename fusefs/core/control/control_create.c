@@ -216,8 +216,10 @@ static void sweep_next(struct sweep *s)
 static bool has_sequence_number(const char *name, const char *prefix)
 {
     size_t len = strlen(prefix);
-    return strncmp(name, prefix, len) == 0 && strlen(name + len) == 10 &&
-           strspn(name + len, "0123456789") == 10;
+    int32_t number;
+    /* An eleventh digit belongs to a longer prefix. */
+    return strncmp(name, prefix, len) == 0 && lock_name_parse_number(name + len, &number) &&
+           (number < 0 || strlen(name + len) == 10);
 }
 
 static void on_names(void *arg, const struct zkc_result *result)

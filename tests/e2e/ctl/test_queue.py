@@ -8,6 +8,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
 from harness.ctl import await_log
+from harness.txnlog import set_sequence_counter
 from harness.waiting import TIMEOUT, wait_for
 
 ITEM_BYTES_MAX = 255 * 4096
@@ -211,3 +212,17 @@ def test_consumer_reports_a_lock_directory_that_it_cannot_create(bench, ctl, new
     zk.set_acls("/closed", OPEN_ACL_UNSAFE)
     assert consumer.wait() == 0 and len(ctl.lines("done")) == 2
     assert consumer.log().count("No locks available") == 1
+
+
+@pytest.mark.parametrize("counter", [2**31 - 3, -1_000_000_002, -3])
+def test_order_survives_the_wrap_of_the_counter(ctl, new_server, new_mount, counter):
+    server = new_server("zkserver", digest__enabled="false").start()
+    conn = server.raw()
+    conn.ok(z.CREATE, z.create_body("/q", None))
+    conn.ok(z.CREATE, z.create_body("/q/.seed", b""))
+    server.stop()
+    set_sequence_counter(server, "/q/.seed", counter)
+    mount = new_mount(hosts=server.start().hosts)
+    for _ in range(2):
+        names = [ctl.run("enqueue", mount / "q", stdin=str(number)).stdout for number in range(6)]
+        assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "012345", names
