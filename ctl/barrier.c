@@ -9,18 +9,25 @@
  *
  * Members are admitted in full sets of COUNT, oldest first. Admitting an extra member would leave
  * the next set one member short.
+ *
+ * Every arrival and departure wakes every member, so a member takes a census, which reads all the
+ * files, only if the result can matter. Before its admission, the directory's cversion must have
+ * grown by the number of missing members. Afterwards, one chosen member must have left.
  */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/htable.h"
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
 #include "ctl/base/monitor.h"
@@ -40,6 +47,9 @@ struct barrier {
     int64_t arrival;     /* the czxid of this process's member file */
     int64_t deadline_ms; /* when the current wait times out */
     int64_t round;       /* the czxid in .ready when this process was admitted, or 0 */
+    int64_t cversion;    /* the directory's cversion before the last census of step_enter */
+    int64_t missing;     /* the number of members that were missing at that census */
+    char awaited[NAME_MAX + 1]; /* a member of the round at the last census of step_leave, or "" */
 };
 
 struct census {
@@ -48,6 +58,9 @@ struct census {
     int waiting;        /* the number of members that have not been admitted */
     int inside;         /* the number of members that have been admitted */
     int of_round;       /* the number of members admitted together with this process, or earlier */
+    /* One of those members. A hash chooses it, so that half of the others leave first on average. */
+    char sample[NAME_MAX + 1];
+    uint64_t sample_hash;
 };
 
 static int compare_arrivals(const void *a, const void *b)
@@ -69,13 +82,33 @@ static int64_t find_admissible(struct buf *arrivals, size_t set_size)
     return ((const int64_t *)(const void *)arrivals->data)[count - count % set_size - 1];
 }
 
-static int take_census(const struct barrier *b, struct census *c)
+static int read_admitted(const struct barrier *b, int64_t *admitted)
 {
     struct report ready;
     int err = files_read_report(b->ready, &ready);
-    *c = (struct census){ .admitted = (int64_t)strtoull(ready.version, NULL, 0) };
-    if (err || ready.state == REPORT_UNKNOWN) {
-        return err ? err : -EINVAL;
+    *admitted = (int64_t)strtoull(ready.version, NULL, 0);
+    return !err && ready.state == REPORT_UNKNOWN ? -EINVAL : err;
+}
+
+static void count_member(const struct barrier *b, const char *name, int64_t arrival,
+                         struct census *c)
+{
+    uint64_t hash = hash_u64((uint64_t)arrival, 0);
+    c->waiting += arrival > c->admitted;
+    c->inside += arrival <= c->admitted;
+    c->of_round += arrival <= b->round;
+    if (arrival <= b->round && hash >= c->sample_hash) {
+        c->sample_hash = hash;
+        snprintf(c->sample, sizeof(c->sample), "%s", name);
+    }
+}
+
+static int take_census(const struct barrier *b, struct census *c)
+{
+    *c = (struct census){ 0 };
+    int err = read_admitted(b, &c->admitted);
+    if (err) {
+        return err;
     }
     DIR *dir = opendir(b->o->path);
     if (!dir) {
@@ -92,9 +125,7 @@ static int take_census(const struct barrier *b, struct census *c)
             err = mount_read_number(path, "czxid", &arrival);
         }
         if (!err && owner != 0) {
-            c->waiting += arrival > c->admitted;
-            c->inside += arrival <= c->admitted;
-            c->of_round += arrival <= b->round;
+            count_member(b, e->d_name, arrival, c);
             if (arrival > c->admitted) {
                 buf_append(&arrivals, &arrival, sizeof(arrival));
             }
@@ -169,6 +200,31 @@ static int arrive(struct barrier *b)
     return err;
 }
 
+/* Takes a census, unless too few children have changed since the last one to complete a set. A
+ * terminal shows the count, so it gets every census. */
+static int count_arrivals(struct barrier *b, struct census *c)
+{
+    int64_t cversion = 0;
+    int err = mount_read_number(b->o->path, "cversion", &cversion);
+    if (!err && (uint32_t)(cversion - b->cversion) < b->missing && !say_has_terminal()) {
+        return 0;
+    }
+    err = take_census(b, c);
+    b->cversion = cversion;
+    b->missing = err ? 0 : b->o->hosts - c->waiting;
+    return err;
+}
+
+static bool is_awaited_inside(const struct barrier *b)
+{
+    int64_t arrival = 0;
+    char *path = xasprintf("%s/%s", b->o->path, b->awaited);
+    bool is_inside =
+        b->awaited[0] && mount_read_number(path, "czxid", &arrival) == 0 && arrival <= b->round;
+    free(path);
+    return is_inside;
+}
+
 /* Each step_ function returns 1 when it is done, 0 if the caller should wait for a change and call
  * it again, or -errno. */
 static int step_enter(struct barrier *b)
@@ -176,7 +232,10 @@ static int step_enter(struct barrier *b)
     struct census c = { 0 };
     int err = arrive(b);
     if (!err) {
-        err = take_census(b, &c);
+        err = read_admitted(b, &c.admitted);
+    }
+    if (!err && c.admitted < b->arrival) {
+        err = count_arrivals(b, &c);
     }
     if (!err && c.admitted < b->arrival && c.waiting >= b->o->hosts) {
         err = update_ready(b, &c);
@@ -204,8 +263,12 @@ static int step_confirm(struct barrier *b)
 
 static int step_leave(struct barrier *b)
 {
+    if (is_awaited_inside(b)) {
+        return 0;
+    }
     struct census c;
     int err = take_census(b, &c);
+    memcpy(b->awaited, c.sample, sizeof(b->awaited));
     if (!err && c.of_round > 0 && b->o->command) {
         say_waiting("waiting at %s for the other members to finish", b->o->path);
     }

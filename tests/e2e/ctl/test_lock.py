@@ -189,3 +189,25 @@ def test_control_file_means_its_directory(ctl, mount):
     (mount / "d").mkdir()
     inner = f"flock -n {mount.path}/d/.zk/lock true; echo $?"
     assert ctl.run("lock", mount / "d/.zk/lock", "--", "sh", "-c", inner).stdout == "1\n"
+
+
+def test_barrier_member_reads_each_other_member_only_a_few_times(bench, ctl, mount, zk):
+    """The others arrive and leave one by one, and none of them writes .ready."""
+    count, trace = 40, bench.path("trace")
+    (mount / "b").mkdir()
+    member = ctl.start("barrier", mount / "b", count, prefix=["strace", "-E", "ASAN_OPTIONS=detect_leaks=0", "-o", trace, "-e", "trace=getxattr"])
+    wait_for("the member has arrived", lambda: zk.get_children("/b"))
+
+    def change(action, path, **options):
+        size = trace.stat().st_size
+        action(path, **options)
+        wait_for("the member has woken up", lambda: trace.stat().st_size > size)
+
+    for number in range(count - 1):
+        change(zk.create, f"/b/m{number}", ephemeral=True)
+    wait_for("the barrier opens", lambda: zk.exists("/b/.ready"))
+    for number in range(count - 1):
+        assert member.is_running()
+        change(zk.delete, f"/b/m{number}")
+    assert member.wait() == 0
+    assert trace.read_text().count("user.zk.ephemeralOwner") < 12 * count
