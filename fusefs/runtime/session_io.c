@@ -4,14 +4,18 @@
 #include <errno.h>
 #include <fuse_lowlevel.h>
 #include <linux/fuse.h>
+#include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/text_file.h"
 #include "fusefs/runtime/runtime.h"
 
 /* FUSE_DIRECT_IO_ALLOW_MMAP of Linux 6.6, as a bit of flags2. */
 enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
+/* FUSE_REQUEST_TIMEOUT of Linux 6.15, and the offset of request_timeout in struct fuse_init_out. */
+enum { INIT2_REQUEST_TIMEOUT = 1 << 10, INIT_REQUEST_TIMEOUT_OFFSET = 40 };
 
 void session_io_note_init(struct fusefs *fs, const struct fuse_buf *buf)
 {
@@ -40,6 +44,20 @@ int session_io_receive(struct fusefs *fs, struct fuse_buf *buf)
     return got < 0 ? -errno : (int)got;
 }
 
+/* The kernel aborts the mount once a program has waited this long for a lock. A daemon cannot turn
+ * the limit off, but it can ask for the longest. Without the sysctl, that would introduce one. */
+static void lengthen_request_timeout(struct fuse_init_out *answer)
+{
+    char text[32];
+    const uint16_t seconds = UINT16_MAX;
+    if (text_file_read("/proc/sys/fs/fuse/default_request_timeout", text, sizeof(text)) > 0 &&
+        text[0] != '0') {
+        answer->flags |= FUSE_INIT_EXT;
+        answer->flags2 |= INIT2_REQUEST_TIMEOUT;
+        memcpy((char *)answer + INIT_REQUEST_TIMEOUT_OFFSET, &seconds, sizeof(seconds));
+    }
+}
+
 /* Asks for what libfuse does not know of. iov: the whole answer, header and body; an error has no body. */
 static void add_wishes(const struct fusefs *fs, const struct iovec *iov, int count)
 {
@@ -49,6 +67,9 @@ static void add_wishes(const struct fusefs *fs, const struct iovec *iov, int cou
         if (negotiate_maps_direct_files(fs) && iov[1].iov_len >= sizeof(*answer)) {
             answer->flags |= FUSE_INIT_EXT;
             answer->flags2 |= INIT2_DIRECT_IO_ALLOW_MMAP;
+        }
+        if (iov[1].iov_len >= sizeof(*answer)) {
+            lengthen_request_timeout(answer);
         }
     }
 }

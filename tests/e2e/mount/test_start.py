@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a mount starts when something is missing, and who is told what."""
 import os
+import re
 import signal
+import struct
 import time
 from pathlib import Path
 
@@ -356,3 +358,15 @@ def test_a_libfuse_that_writes_by_itself(bench, new_mount, zk):
     assert (mount / "f").read_bytes() == b"2" * 900_000
     (mount / "f").write_bytes(b"3" * 1_000_000)
     assert zk.get("/f")[0] == b"3" * 1_000_000
+
+
+@pytest.mark.parametrize("sysctl, requested", [(0, 0), (600, 65535)])
+def test_default_request_timeout_of_the_kernel_is_raised_but_never_introduced(bench, sysctl, requested):
+    """The sysctl is faked, so the test reads the daemon's reply to FUSE_INIT."""
+    script = f"""mkdir -p fs/fuse mnt; echo {sysctl} >fs/fuse/default_request_timeout; mount --bind fs /proc/sys/fs
+        strace -f -E ASAN_OPTIONS=detect_leaks=0 -o trace -e trace=writev -xx -s 64 {ZKFS} -f --embedded=state mnt &
+        until mountpoint -q mnt; do sleep 0.1; done; umount mnt; wait"""
+    bench.run(["unshare", "--mount", "sh", "-ec", script], cwd=bench.folder)
+    reply = bytes.fromhex(re.search(r'iov_base="(\\x07\\x00[^"]*)", iov_len=64', bench.path("trace").read_text())[1].replace("\\x", ""))
+    flags2, timeout = struct.unpack_from("=I4xH", reply, 32)
+    assert (flags2 >> 10 & 1, timeout) == (bool(requested), requested)
