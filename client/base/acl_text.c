@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/base/acl_text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,23 +13,67 @@
 /* A line's two colons and its end. */
 enum { LINE_EXTRA_BYTES = 3 };
 
+static const char escaped_suffix[] = ".escaped";
+
+/* Returns true if the reader finds exactly this id in the line. */
+static bool is_read_back(const char *line, size_t len, const char *id)
+{
+    struct acl_reader r;
+    acl_reader_init(&r, line, len);
+    return acl_reader_next(&r) == 1 && r.entry_len == len - 1 && r.id_len == strlen(id);
+}
+
+static bool print_entry(const struct ACL *entry, struct buf *out)
+{
+    const struct Id *id = &entry->id;
+    char perms[ACL_PERMS_BYTES];
+    acl_perms_format(entry->perms, perms);
+    /* The suffix's NUL stands for printf's. */
+    if (!buf_try_reserve(out, strlen(id->scheme) + sizeof(escaped_suffix) + 3 * strlen(id->id) +
+                                  ACL_PERMS_BYTES + LINE_EXTRA_BYTES)) {
+        return false;
+    }
+    size_t start = out->len;
+    buf_printf(out, "%s:%s:%s\n", id->scheme, id->id, perms);
+    if (!is_read_back((const char *)out->data + start, out->len - start, id->id)) {
+        out->len = start;
+        buf_printf(out, "%s%s:", id->scheme, escaped_suffix);
+        for (const uint8_t *at = (const uint8_t *)id->id; *at; at++) {
+            buf_printf(out, *at < 0x80 && isalnum(*at) ? "%c" : "%%%02X", *at);
+        }
+        buf_printf(out, ":%s\n", perms);
+    }
+    return true;
+}
+
 int acl_print(const struct ACL_vector *acl, struct buf *out)
 {
-    size_t bytes = 1; /* printf's NUL */
+    size_t len = buf_readable(out);
     for (int i = 0; acl && i < acl->count; i++) {
-        const struct Id *id = &acl->data[i].id;
-        bytes += strlen(id->scheme) + strlen(id->id) + ACL_PERMS_BYTES + LINE_EXTRA_BYTES;
-    }
-    if (!buf_try_reserve(out, bytes)) {
-        return -ENOMEM;
-    }
-    for (int i = 0; acl && i < acl->count; i++) {
-        const struct ACL *entry = &acl->data[i];
-        char perms[ACL_PERMS_BYTES];
-        buf_printf(out, "%s:%s:%s\n", entry->id.scheme, entry->id.id,
-                   acl_perms_format(entry->perms, perms));
+        if (!print_entry(&acl->data[i], out)) {
+            out->len -= buf_readable(out) - len;
+            return -ENOMEM;
+        }
     }
     return 0;
+}
+
+/* Undoes print_entry's escapes in place, if the scheme has their suffix. */
+static void unescape(struct Id *id)
+{
+    char *suffix = strrchr(id->scheme, '.');
+    if (!suffix || strcmp(suffix, escaped_suffix) != 0) {
+        return;
+    }
+    *suffix = '\0';
+    char *to = id->id;
+    for (const char *at = id->id; *at; to++) {
+        bool is_escape = at[0] == '%' && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2]);
+        long byte = is_escape ? strtol((const char[]){ at[1], at[2], '\0' }, NULL, 16) : 0;
+        *to = (char)(byte != 0 ? byte : *at);
+        at += byte != 0 ? 3 : 1;
+    }
+    *to = '\0';
 }
 
 static int entry_init(struct ACL *out, const char *scheme, size_t scheme_len, const char *id,
@@ -70,6 +115,7 @@ int acl_parse(const char *text, size_t len, struct ACL_vector *out)
             acl_free(&acl);
             return err;
         }
+        unescape(&acl.data[acl.count].id);
     }
     *out = acl;
     return 0;

@@ -2,7 +2,12 @@
 #ifndef CLIENT_BASE_ACL_TEXT_H
 #define CLIENT_BASE_ACL_TEXT_H
 
-/* Converts between libzookeeper's ACLs and text, whose syntax is in common/proto/acl_reader.h. Pure. */
+/*
+ * Converts between libzookeeper's ACLs and text, whose syntax is in common/proto/acl_reader.h. Pure.
+ *
+ * Servers accept ids that this syntax cannot express, such as one with a line break. Such an entry
+ * is written as `SCHEME.escaped:ID:PERMS`, with %NN for each byte of ID that is no letter or digit.
+ */
 #include <stddef.h>
 #include <zookeeper/zookeeper.h>
 

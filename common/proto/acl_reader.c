@@ -83,6 +83,16 @@ static bool contains_entry(const char *id, const char *end)
     return false;
 }
 
+/* Returns true for digest:USER:HASH, whose user may be named like "hello world". */
+static bool is_digest(const struct acl_reader *r)
+{
+    enum { HASH_BYTES_MIN = 28 };
+    const char *end = r->id + r->id_len;
+    const char *colon = memchr(r->id, ':', r->id_len);
+    return starts_with(r->entry, end, "digest:") && colon && end - colon > HASH_BYTES_MIN &&
+           !memchr(colon + 1, ':', (size_t)(end - colon - 1));
+}
+
 static bool is_one_name(const char *id, size_t len)
 {
     return len == 0 ||
@@ -118,7 +128,7 @@ static int parse_entry(struct acl_reader *r)
         }
         r->perms |= perm_bits[letter - perm_letters];
     }
-    if (contains_entry(r->id, last)) {
+    if (!is_digest(r) && contains_entry(r->id, last)) {
         return fail(r, ACL_FAULT_SEPARATOR);
     }
     if (starts_with(r->entry, end, "sasl:") && !is_one_name(r->id, r->id_len)) {

@@ -5,7 +5,7 @@ import fcntl
 import os
 
 import pytest
-from kazoo.security import OPEN_ACL_UNSAFE, make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness.bench import ZKFS
 from harness.files import fails_with
@@ -184,6 +184,36 @@ def test_rename_carries_all_sequence_counters(new_mount, zk):
 
 
 # ---- restores --------------------------------------------------------------------------------------------------------------
+
+
+LOCAL = make_acl("ip", "127.0.0.1", all=True)
+
+
+@pytest.mark.parametrize("entry", [
+    *(make_digest_acl(user, "pw", read=True) for user in ("hello world", "a,ip", " padded", "two\nworld", "100%41")),
+    make_acl("sasl", "a,b", read=True), make_acl("sasl", "a:r\nworld:anyone", read=True), make_acl("sasl", '"quoted" ', read=True),
+], ids=lambda entry: repr(entry.id.id[:12]))
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+def test_copy_keeps_an_acl_with_any_id(bench, mount, zk, entry):
+    zk.create("/f", b"secret", acl=[LOCAL, entry])
+    bench.run(["cp", "-a", mount / "f", mount / "copy"])
+    assert zk.get_acls("/copy")[0] == [LOCAL, entry]
+
+
+def test_copy_of_an_acl_that_no_attribute_holds_is_never_more_open(bench, mount, zk):
+    bench.expect_log("cannot copy an ACL of more than 64 KiB")
+    bench.expect_log("path=/copy.*cause=")
+    acl = [LOCAL, *(make_digest_acl(f"service-{number}", "pw", read=True) for number in range(1400))]
+    zk.create("/f", b"secret", acl=acl)
+    zk.create("/d", None, acl=acl)
+    assert bench.run(["cp", "-a", mount / "f", mount / "copy"], check=False).returncode == 1
+    assert bench.run(["rsync", "-aX", mount / "f", mount / "synced"], check=False).returncode == 23
+    bench.run(["cp", "-a", mount / "d", mount / "directory"])
+    for path in "/copy", "/synced", "/directory":
+        copied = zk.get_acls(path)[0]
+        assert len(copied) > 1000 and copied == acl[:len(copied)], path
+    fails_with(errno.E2BIG, os.setxattr, mount / "f", "user.zk.acl", os.getxattr(mount / "f", "user.zk.acl"))
+    assert zk.get_acls("/f")[0] == acl
 
 
 def test_masked_acl_is_never_written(bench, mount, zk):
