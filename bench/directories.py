@@ -27,7 +27,8 @@ def count_trips(bench: Bench, server: Server, source: Path, top: str, has_histor
         mount = Mount(bench, relay.hosts, options=["session_timeout=40"]).start()
         try:
             history = ["--history", mount / top / "history"] if has_history else []
-            trips: int = relay.measure(lambda: bench.run([ZKFSCTL, "publish", source, mount / top / "conf", *history])).round_trips
+            words = [ZKFSCTL, "publish", source, mount / top / "conf", "--delete", *history]
+            trips: int = relay.measure(lambda: bench.run(words)).round_trips
             return trips
         finally:
             mount.unmount()

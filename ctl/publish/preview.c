@@ -2,40 +2,27 @@
 #include "ctl/publish/preview.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "common/words_escape.h"
 #include "ctl/base/files.h"
 #include "ctl/base/say.h"
 #include "ctl/publish/dir_store.h"
-#include "ctl/publish/dir_warnings.h"
-#include "ctl/publish/file_warnings.h"
 #include "ctl/publish/store.h"
-
-/* Makes the checks of the history that precede a change. Fills in `before` if the file was deleted
- * and would get its permissions from the history. */
-static int preview_history(const struct ctl_options *o, const struct publish_round *round,
-                           struct history *h, struct protection *before)
-{
-    if (!round->current.exists) {
-        return round->log.count > 0 ? history_read_last_protection(h, round, before) : 0;
-    }
-    /* The protection of a history that has yet to be created depends on the mount's acl=. */
-    bool can_check = o->history && access(h->dir, F_OK) == 0;
-    return can_check ? history_check_protection(h) : 0;
-}
 
 static int preview_directory(const struct ctl_options *o, const struct publish *sm,
                              struct directory *d, struct buf *lines)
 {
     int err = o->group && d->current.count > 0 ? directory_prepare_restore(d) : 0;
-    if (!err) {
-        err = directory_preview(d, &sm->round, &sm->value);
+    if (err) {
+        return err;
     }
+    err = directory_preview(d, &sm->round, &sm->value);
     if (!err) {
         dir_value_list_changes(&d->change.from, &d->change.to, lines);
+        directory_warn_of_saved_modes(d);
     }
+    directory_end_preview(d);
     return err;
 }
 
@@ -47,9 +34,6 @@ static int preview_file(const struct ctl_options *o, const struct publish *sm,
     if (dir_store_read_limit(file->existing, &bytes_max) == 0 &&
         buf_readable(&sm->value.bytes) > bytes_max) {
         return store_report(exists ? "write" : "create", o->path, -EFBIG);
-    }
-    if (o->access.mode >= 0 && !file->stores_modes) {
-        return store_report("create", o->path, -CTL_ENOMODES);
     }
     buf_printf(lines, "%s .\n", exists ? "change" : "create");
     return 0;
@@ -67,14 +51,13 @@ static int print_lines(const struct buf *lines)
     return err;
 }
 
-/* The warnings come last, so that a long list does not push them off the screen. */
 int preview_change(const struct ctl_options *o, const struct publish *sm, struct history *h,
                    const struct place *file, struct directory *d)
 {
-    struct protection before = { 0 };
     struct buf lines = BUF_EMPTY;
-    struct warnings w = { .o = o, .use = WARNINGS_PREVIEW };
-    int err = preview_history(o, &sm->round, h, &before);
+    /* The protection of a history that has yet to be created depends on the mount's acl=. */
+    bool can_check = sm->round.current.exists && o->history && access(h->dir, F_OK) == 0;
+    int err = can_check ? history_check_protection(h) : 0;
     if (!err) {
         err = d ? preview_directory(o, sm, d, &lines) : preview_file(o, sm, file, &lines);
     }
@@ -83,12 +66,6 @@ int preview_change(const struct ctl_options *o, const struct publish *sm, struct
     } else if (err == -ESTALE) {
         say("another writer has changed %s during the preview", o->path);
     }
-    if (!err && d) {
-        dir_warnings_print(d, &w, sm);
-    } else if (!err && !sm->round.current.exists) {
-        file_warnings_preview(file, &w, before.acl ? &before : NULL);
-    }
-    free(before.acl);
     buf_fini(&lines);
     return err ? CTL_EXIT_UNAVAILABLE : 0;
 }

@@ -6,9 +6,8 @@
 #include "ctl/base/program.h"
 #include "ctl/publish/history.h"
 
-/* Lists the changes from the loaded value of `file` to sm->value, which must differ, and prints the
- * warnings about them. `d` is the published directory, or NULL for a single file. Returns an exit
- * status. */
+/* Lists the changes from the loaded value of `file` to sm->value, which must differ. `d` is the
+ * published directory, or NULL for a single file. Returns an exit status. */
 int preview_change(const struct ctl_options *o, const struct publish *sm, struct history *h,
                    const struct place *file, struct directory *d);
 

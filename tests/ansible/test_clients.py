@@ -31,11 +31,12 @@ def web3(fleet):
 def test_a_host_follows_a_file_and_a_directory(web3):
     web3.on("ci", """
         echo welcome | zkfsctl publish - /mnt/zk/base/motd --group /mnt/zk/rollouts/motd
-        cd $(mktemp -d); echo port=$$ >shop.ini
+        cd $(mktemp -d); chmod a+rx .; echo port=$$ >shop.ini
         zkfsctl publish . /mnt/zk/shop/conf --group /mnt/zk/rollouts/shop""")
     assert web3.on("web3", "cat /etc/motd; stat -c %a /etc/motd").split() == ["welcome", "644"]
     assert web3.on("web3", "cat /run/loaded") == web3.on("ci", "cat /mnt/zk/shop/conf/shop.ini")
-    run = web3.attempt("on", "ci", "cd $(mktemp -d); echo x >other; zkfsctl publish . /mnt/zk/shop/conf --group /mnt/zk/rollouts/shop")
+    publish = "zkfsctl publish . /mnt/zk/shop/conf --delete --group /mnt/zk/rollouts/shop"
+    run = web3.attempt("on", "ci", f"cd $(mktemp -d); chmod a+rx .; echo x >other; {publish}")
     assert run.status == 1 and "web3 refused" in run.output, run
 
 

@@ -22,7 +22,7 @@ def list_next_steps(hosts: list[Host], plan: Mapping[str, Any], directory: Direc
         point = publisher.mounts["publisher"]
         follow = next((follow for host in hosts for follow in host.follows), None)
         target = f"{point}/{follow.source} --group {point}/{follow.group}" if follow else f"{point}/NAME"
-        steps += [f"To publish, run this as root on {publisher.name}:", f"    zkfsctl publish SOURCE {target} --strict"]
+        steps += [f"To publish, run this as root on {publisher.name}:", f"    zkfsctl publish SOURCE {target}"]
         host, options, path = publisher, plan["publisher_connection"], plan["subtree"]
     elif hosts[0].shared.servers:
         return steps

@@ -7,9 +7,8 @@ import pytest
 from kazoo.security import make_acl, make_digest_acl
 
 from harness import rawzk
-from harness.ctl import ZKFSCTL, await_log
+from harness.ctl import await_log
 from harness.files import mode
-from harness.terminal import CTRL_C, Terminal
 from harness.waiting import wait_for
 
 FAST = ["--debounce", 0, "--settle", 0]
@@ -71,10 +70,6 @@ def test_unreadable_file_is_named_by_the_follower_and_by_wait(bench, ctl, mount,
     zk.create("/readable", b"1")
     words = ["wait", mount / "readable", "--group", mount / "rollout", "--timeout", "1h"]
     script = ctl.start(*words)
-    for _ in range(2):  # By the end of the second wait, the script has waited long enough for a message too.
-        terminal = Terminal(bench, [ZKFSCTL, *words])
-        report = f"cannot read the source: Permission denied for {mount / 'conf/key'}"
-        terminal.wait_to_see(f"still waiting for the host h, whose last report is: {report}")
-        terminal.press(CTRL_C)
-        terminal.end()
-    assert script.terminate() == 128 + signal.SIGTERM and "still waiting" not in script.log()
+    report = f"cannot read the source: Permission denied for {mount / 'conf/key'}"
+    await_log(script, f"still waiting for the host h, whose last report is: {report}")
+    assert script.terminate() == 128 + signal.SIGTERM

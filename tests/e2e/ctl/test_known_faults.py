@@ -5,7 +5,7 @@ import fcntl
 import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
-from harness.publishing import files_of, make, words_of
+from harness.publishing import words_of
 from harness.takeover import is_locked
 
 pytestmark = pytest.mark.long("known faults")
@@ -21,8 +21,9 @@ def server_kind():
 @pytest.mark.parametrize("restricts_history, acl", [(False, OPEN_ACL_UNSAFE), (True, LOCAL_ONLY)], ids=["fault", "remedy"])
 def test_deleted_file_returns_with_the_wider_acl_of_its_history(ctl, mount, new_mount, zk, restricts_history, acl):
     assert ctl.run(*words_of(mount), stdin="public").returncode == 0
-    for path in ["/conf", *["/history/1", "/history/log"] * restricts_history]:
-        zk.set_acls(path, LOCAL_ONLY)
+    zk.set_acls("/conf", LOCAL_ONLY)
+    if restricts_history:
+        assert ctl.run(*words_of(mount), stdin="public").returncode == 0
     zk.delete("/conf")
     assert ctl.run(*words_of(new_mount("other")), stdin="secret").returncode == 0
     assert (zk.get("/conf")[0], zk.get_acls("/conf")[0]) == (b"secret", acl)
@@ -51,13 +52,6 @@ def test_flock_ignores_a_lock_whose_path_zkfsctl_has_made_a_directory(ctl, new_m
         assert ctl.bench.run(["flock", "-n", there / name, "true"], check=False).returncode == status, name
 
 
-@pytest.mark.parametrize("options", [[], ["--strict"]], ids=["plain", "strict"])
-def test_empty_name_wipes_a_directory_that_was_published_whole(bench, ctl, mount, zk, options):
-    assert ctl.run("publish", make(bench, "whole", {"app": b"1", "db": b"1"}), mount / "conf").returncode == 0
-    assert ctl.run("publish", *options, f"{make(bench, 'part', {'app': b'2'})}/", f"{mount / 'conf'}/").returncode == 0
-    assert files_of(zk) == {"app": b"2"}
-
-
 @pytest.mark.parametrize("options, entries", [([], 0), (["--directory"], 1)], ids=["fault", "remedy"])
 def test_lock_of_a_path_that_appears_as_a_file_has_no_entry_where_curator_looks(ctl, new_mount, zk, options, entries):
     zk.create("/job", b"")
@@ -75,8 +69,7 @@ def test_lock_stays_held_if_its_znode_may_not_be_deleted(bench, ctl, new_mount, 
     assert ctl.run("lock", new_mount("there") / "job", "--nonblock", "--", "true").returncode == 75
 
 
-def test_strict_publish_stores_a_key_for_every_client_if_the_mount_has_no_acl(bench, ctl, new_mount, zk):
-    key = make(bench, "source", {"key": b"secret"}) / "key"
-    key.chmod(0o600)
-    done = ctl.run("publish", "--strict", "--mode", "600", key, new_mount(options=["posix"]) / "key")
-    assert (done.returncode, done.stderr, zk.get("/key")[0]) == (0, "", b"secret")
+def test_private_file_is_open_to_every_client_if_the_mount_has_no_acl(bench, new_mount, zk):
+    new_mount(options=["posix"])
+    bench.sh("umask 077; printf secret >mnt/key")
+    assert zk.get("/key")[0] == b"secret"

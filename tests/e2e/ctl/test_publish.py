@@ -115,7 +115,7 @@ def test_bad_input_changes_nothing(bench, ctl, mount, new_mount, zk):
     for words, status, cause in (
         (". mnt/conf", 69, "Is a directory"),
         ("- mnt/app", 69, "Is a directory"),
-        ("- mnt/new/", 69, "Is a directory"),
+        ("- mnt/new/", 2, "extra slash"),
         ("- mnt/.conf.swp --timeout 1", 69, "cannot create"),
         ("missing mnt/conf", 69, "No such file"),
         ("empty mnt/conf", 1, "is empty"),
@@ -142,8 +142,6 @@ def test_bad_input_changes_nothing(bench, ctl, mount, new_mount, zk):
         ("- mnt/conf --history mnt/history --keep 1001", 2, "from 2 to 1000"),
         (f"- mnt/conf --history mnt/history --author {'a' * 129}", 2, "longer than 128"),
         ("- mnt/new --mode 888", 2, "octal mode"),
-        ("- mnt/conf --mode 644", 69, "does not store modes"),
-        ("- mnt/new/conf --history mnt/new/history --mode 644", 69, "does not store modes"),
         ("- mnt/new --base huge", 76, "differs from the base"),
     ):
         done = ctl.run("publish", *words.split(), stdin="new")
@@ -215,49 +213,25 @@ def test_deleted_directory_with_the_defaults_returns(ctl, new_mount, zk, options
 
 
 def test_mode_precedes_the_bytes_of_a_new_file_and_its_copy(tap, ctl, new_mount, zk):
-    mount, seen = new_mount(hosts=tap.hosts, options=["posix"]), []
+    mount, seen = new_mount(hosts=tap.hosts, options=["posix", "acl=ip:127.0.0.1:cdrwa"]), []
     tap.on_request = lambda asked: seen.extend(zk.get_acls(path) for path in ("/conf", "/history/1") if zk.exists(path))
     assert ctl.run(*words_of(mount), "--mode", 640, stdin="secret").returncode == 0
     tap.on_request = lambda asked: None
     assert {tuple(acl) == tuple(zk.get_acls("/conf")[0]) for acl, stat in seen if stat.dataLength} == {True}
     assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/1")] == [0o640] * 2
     done = ctl.run(*words_of(mount), "--mode", 600, stdin="second")
-    assert done.returncode == 0 and "keeps its mode 640" in done.stderr and (mount / "conf").stat().st_mode & 0o777 == 0o640
+    assert done.returncode == 1 and "in spite of --mode 600" in done.stderr and (mount / "conf").stat().st_mode & 0o777 == 0o640
     (mount / "conf").unlink()
     assert ctl.run(*words_of(mount), "--mode", 600, stdin="third").returncode == 0
-    assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/3")] == [0o600] * 2
-
-
-@pytest.mark.parametrize("option", ["umask=077", "strict"])
-def test_mode_is_refused_by_a_mount_that_only_shows_it(ctl, new_mount, zk, option):
-    done = ctl.run(*words_of(new_mount(options=[option])), "--mode", 600, stdin="secret")
-    assert done.returncode == 69 and "does not store modes" in done.stderr and tree_of(zk) == {}
+    assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/2")] == [0o600] * 2
 
 
 def test_ordinary_user_publishes_a_read_only_file_with_a_history(bench, new_mount):
     mount = new_mount(options=["posix", "allow_other", "umask=000"])
     bench.folder.parent.chmod(0o755)
     program = shutil.copy(ZKFSCTL, bench.path("program"))
-    bench.run(["setpriv", "--reuid=1234", "--regid=99", "--clear-groups", program, *words_of(mount), "--mode", "400"], stdin="secret")
+    bench.run(["setpriv", "--reuid=1234", "--regid=99", "--clear-groups", program, *words_of(mount), "--mode", "400", "--expose"], stdin="secret")
     assert [(mount / name).stat().st_mode & 0o777 for name in ("conf", "history/1", "history/log")] == [0o400, 0o400, 0o600]
-
-
-def test_new_file_that_is_more_readable_than_its_source_gets_a_warning(bench, new_mount):
-    new_mount(options=["posix"])
-    for name, mode in ("key", 0o600), ("public", 0o644):
-        bench.path(name).write_text(name)
-        bench.path(name).chmod(mode)
-    for script, warns in (
-        ("$0 publish key mnt/a", True),
-        ("$0 publish - mnt/b <key", True),
-        ("echo more >>key; $0 publish key mnt/a", False),
-        ("$0 publish key mnt/c --mode 644", False),
-        ("umask 077; $0 publish key mnt/d", False),
-        ("cat key | $0 publish - mnt/e", False),
-        ("$0 publish public mnt/f", False),
-    ):
-        said = bench.run(["sh", "-c", f"umask 022; {script}", ZKFSCTL]).stderr
-        assert ("has mode 644, although its source has mode 600" in said) == warns, script
 
 
 def test_open_file_returns_with_the_acl_of_the_mount(ctl, mount, new_mount, zk):

@@ -66,16 +66,15 @@ def test_bad_input_changes_nothing(bench, ctl, mount, zk):
         ("large mnt/conf --history mnt/history", 69, "does not fit one"),
         ("newline mnt/conf", 69, "does not allow one of the names"),
         ("reserved mnt/new/conf --history mnt/new/history", 69, "does not allow one of the names"),
-        ("reserved mnt/conf --history mnt/history", 69, "does not allow one of the names"),
+        ("reserved mnt/conf --delete --history mnt/history", 69, "does not allow one of the names"),
         ("link mnt/conf", 69, "link/a: it is a symbolic link"),
         ("good mnt/members", 69, "members/one: it is an ephemeral"),
         ("good mnt/data", 69, "holds data"),
-        ("good mnt/huge --group mnt/rollout --hosts 1", 69, "could not be taken back"),
+        ("good mnt/huge --delete --group mnt/rollout --hosts 1", 69, "could not be taken back"),
         ("good mnt/conf/a", 69, "cannot replace the file"),
         ("good mnt/conf --base good/a", 69, "Not a directory"),
         ("good mnt/conf --group alias/rollout", 2, "outside the published directory"),
         ("good mnt/conf --history mnt/conf/history", 2, "of its own"),
-        ("good mnt/new --mode 600", 69, "does not store modes"),
         ("good mnt/new --base good", 76, "differs from the base"),
     ):
         done = ctl.run("publish", *words.split())
@@ -117,7 +116,8 @@ def test_restored_key_and_its_copies_keep_the_acl_owner_and_mode(bench, ctl, new
     mount = new_mount(options=options)
     follow(ctl, owner)
     history = ["--history", mount / "history"] * has_history
-    done = ctl.run("publish", make(bench, "new", {"cert": b"new", "bad": b""}), mount / "conf", "--group", mount / "rollout", *history)
+    source = make(bench, "new", {"cert": b"new", "bad": b""})
+    done = ctl.run("publish", source, mount / "conf", "--delete", "--group", mount / "rollout", *history)
     assert done.returncode == 1 and files_of(zk) == {"cert": b"cert", "key": b"key"}, done.stderr
     for top in ["conf", *["history/1", "history/3"] * has_history]:
         assert zk.get_acls(f"/{top}/key")[0] == wanted, top
@@ -135,7 +135,7 @@ def test_new_entries_get_the_mode_of_their_source_and_the_acl_of_their_directory
     bench.run([*as_user, *words_of(mount, source)])
     (source / "more").mkdir()
     (source / "more/file").touch()
-    assert "conf/old exists and keeps its mode" in bench.run([*as_user, *words_of(mount, source), "--mode", 640]).stderr
+    bench.run([*as_user, *words_of(mount, source), "--mode", 640])
     for top in "conf", "history/3":
         assert [(mount / top / name).stat().st_mode & 0o777 for name in ("sub/key", "more", "more/file")] == [0o600, 0o750, 0o640]
         assert all(zk.get_acls(f"/{top}/{name}")[0][0] == LOCAL[0] for name in ("sub", "sub/key", "more/file"))
@@ -147,7 +147,7 @@ def test_private_file_is_not_exposed_by_an_earlier_copy_of_its_name(bench, ctl, 
         source = make(bench, f"source{number}", {"main": b"1", **({"token": b"secret"} if bits else {})})
         if bits:
             (source / "token").chmod(bits)
-        bench.run([ZKFSCTL, *words_of(mount, source)])
+        bench.run([ZKFSCTL, *words_of(mount, source), "--delete", "--expose"])
     assert [(mount / top / "token").stat().st_mode & 0o777 for top in ("conf", "history/3")] == [0o600, 0o600]
 
 
@@ -187,7 +187,7 @@ def test_script_that_was_rejected_without_its_execute_bit_gets_the_bit_next_time
     with_script, without = make(bench, "with", {"conf": b"1", "hook": b"1"}), make(bench, "without", {"conf": b"1"})
     (with_script / "hook").chmod(0o640)
     for source in with_script, without:
-        assert ctl.run(*words_of(mount, source)).returncode == 0
+        assert ctl.run(*words_of(mount, source), "--delete", "--expose").returncode == 0
     (with_script / "hook").chmod(0o755)
     assert ctl.run(*words_of(mount, with_script)).returncode == 0
     assert (mount / "conf/hook").stat().st_mode & 0o777 == 0o750
@@ -201,7 +201,7 @@ def test_root_that_may_not_set_owners_publishes_as_an_ordinary_user(bench, new_m
     mount.write("conf/key", b"secret")
     os.chown(mount / "conf/key", 0, 33)
     (mount / "conf/key").chmod(0o640)
-    bench.run(["setpriv", "--bounding-set=-all", ZKFSCTL, *words_of(mount, make(bench, "source", {"main": b"1"}))])
+    bench.run(["setpriv", "--bounding-set=-all", ZKFSCTL, *words_of(mount, make(bench, "source", {"main": b"1"})), "--delete"])
     assert os.listdir(mount / "conf") == ["main"] and mount.read("history/1/key") == b"secret"
     assert (mount / "history/1/key").stat().st_mode & 0o777 == 0o600
 

@@ -204,30 +204,39 @@ def test_waves_can_return_to_an_empty_value(waves):
 
 
 def test_directory_is_taken_back_with_its_private_modes(bench, ctl, new_mount):
-    waves = Waves(bench, ctl, new_mount(options=["posix"]))
+    waves = Waves(bench, ctl, new_mount(options=["posix", "acl=ip:127.0.0.1:cdrwa"]))
     for name in "old", "new":
         (make(bench, name, {"conf": name.encode(), f"{name}.key": b"secret"}) / f"{name}.key").chmod(0o600)
-    assert waves.start("old").run_source("new", KILL_AFTER_EAST) == 137
-    assert waves.run_source("new", "false") == 1
+    assert waves.start("old").run_source("new", KILL_AFTER_EAST, ["--delete"]) == 137
+    assert waves.run_source("new", "false", ["--delete"]) == 1
     assert [sorted(os.listdir(bench.path(name))) for name in NAMES] == [["conf", "old.key"]] * 3
     assert set(bench.sh(f"find {waves.root} canary/ -name '*.key' -printf '%m\n'").split()) == {"600"}
 
 
-def test_strict_refuses_to_replace_every_entry_and_still_takes_a_change_back(bench, ctl, mount):
+def test_entries_are_deleted_only_with_the_option_and_return_with_their_wave(bench, ctl, mount):
     waves = Waves(bench, ctl, mount)
     make(bench, "old", {"conf": b"old", "extra": b"old"})
-    make(bench, "unrelated", {"etc": b"new"})
     make(bench, "new", {"conf": b"new"})
 
     def listings():
         return [sorted(os.listdir(waves.root / name / "value")) for name in NAMES]
 
-    assert waves.start("old").run_source("unrelated", options=["--strict"]) == 1
+    assert waves.start("old").run_source("new") == 1 and waves.run_source("new/", options=["--delete"]) == 2
     assert "publishing to wave" not in waves.said and listings() == [["conf", "extra"]] * 3
-    assert waves.run_source("new", "false", ["--strict"]) == 1
+    assert waves.run_source("new", "false", ["--delete"]) == 1
     assert "taking wave canary back" in waves.said and listings() == [["conf", "extra"]] * 3
-    assert waves.run_source("new", options=["--strict"]) == 0
+    assert waves.run_source("new", options=["--delete"]) == 0
     assert listings() == [["conf"]] * 3
+
+
+def test_secret_that_one_wave_would_expose_reaches_no_wave(bench, ctl, new_mount):
+    waves = Waves(bench, ctl, new_mount(options=["posix"])).start()
+    bench.sh(f"umask 077; printf secret >key; chmod 600 {waves.root}/canary/value {waves.root}/east/value")
+    assert waves.run_source("key", options=["--expose"]) == 1 and "west/value" in waves.said and "publishing to wave" not in waves.said
+    done = bench.run(["sh", "-c", '"$@" <key', "sh", *waves.words("-", options=["--expose"])], env=waves.environment, check=False)
+    assert done.returncode == 1 and waves.values() == ["v1"] * 3
+    (waves.root / "west/value").chmod(0o600)
+    assert waves.run_source("key", "false", ["--expose"]) == 1 and "taking wave canary back" in waves.said and waves.values() == ["v1"] * 3
 
 
 def test_wrong_command_changes_nothing(bench, waves):
@@ -236,4 +245,4 @@ def test_wrong_command_changes_nothing(bench, waves):
     for words, status in [*((words, 2) for words in wrong), (["a"], 69)]:
         done = bench.run([SCRIPT, "new", waves.root, *words], check=False)
         assert done.returncode == status and done.stderr.startswith("zkfs-publish-waves: "), words
-    assert not waves.root.exists()
+    assert bench.run([SCRIPT, "new", f"{waves.root}/", "a"], check=False).returncode == 2 and not waves.root.exists()

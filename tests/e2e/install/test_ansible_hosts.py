@@ -95,7 +95,7 @@ def test_the_run_says_what_to_do_next(site):
     assert site.plan()["next_steps"] == [
         f"Back up {site.secrets}, because every later run needs it.",
         "To publish, run this as root on ci:",
-        "    zkfsctl publish SOURCE /mnt/zk/web/nginx.conf --group /mnt/zk/web/rollout --strict",
+        "    zkfsctl publish SOURCE /mnt/zk/web/nginx.conf --group /mnt/zk/web/rollout",
         "To look at the tree, run this as root on ci:",
         "    zkcli -server zk1:2281,zk2:2281,zk3:2281 -o auth_file=/etc/zkfs/publisher.auth,tls,tls_ca=/etc/zkfs/ca.pem,"
         "tls_cert=/etc/zkfs/host.pem ls /app",

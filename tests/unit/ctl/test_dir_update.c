@@ -123,20 +123,6 @@ static void test_readers_are_compared_only_where_the_modes_decide(void **state)
     dir_value_clear(&d);
 }
 
-static void test_publication_is_recognised_by_a_shared_zxid(void **state)
-{
-    struct dir_value d = { 0 };
-    (void)state;
-    assert_int_equal(dir_value_find_publication(&d, 0), 0);
-    add(&d, "", NULL, 5, 0755);
-    add(&d, "/a", "a", 6, 0644);
-    assert_int_equal(dir_value_find_publication(&d, 6), 0);
-    assert_int_equal(dir_value_find_publication(&d, 5), 5);
-    add(&d, "/b", "b", 5, 0644);
-    assert_int_equal(dir_value_find_publication(&d, 6), 5);
-    dir_value_clear(&d);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,7 +131,6 @@ int main(void)
         cmocka_unit_test(test_directory_keeps_its_sticky_bit_whoever_owns_it),
         cmocka_unit_test(test_encoding_keeps_names_and_bytes_and_never_looks_padded),
         cmocka_unit_test(test_readers_are_compared_only_where_the_modes_decide),
-        cmocka_unit_test(test_publication_is_recognised_by_a_shared_zxid),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

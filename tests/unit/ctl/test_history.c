@@ -88,15 +88,47 @@ static void test_keep_is_replaced_in_the_header_and_limits_the_copies(void **sta
     history_log_fini(&log);
 }
 
-static void test_wider_read_permission_is_recognised(void **state)
+#define STORED_MODE "digest:zkfs1;mode=0644;uid=1;gid=2:x:\n"
+
+static void test_restricted_acl_gains_no_reader(void **state)
 {
+    static const struct {
+        const char *acl, *limit;
+        bool is_wider;
+        const char *restricted;
+    } cases[] = {
+        { "world:anyone:cdrwa\n" STORED_MODE, "digest:ann:h:ra\ndigest:zkfs1;mode=0600:x:\n", true,
+          "digest:ann:h:ra\n" STORED_MODE },
+        { "digest:ann:h:ra\ndigest:bob:h:r\nip:::1:w\n", "digest:ann:h:r\ndigest:eve:h:r\n", true,
+          "digest:ann:h:ra\nip:::1:w\n" },
+        { "digest:bob:h:r\n", "digest:ann:h:r\n", true, NULL },
+        { "world:anyone:r\n", "digest:ann:x:r\n", true, NULL },
+        { "digest:ann:x:r\n", "digest:ann:x:r\n", false, NULL },
+        { "digest:ann:h:r\n", "world:anyone:r\n", false, "digest:ann:h:r\n" },
+    };
     (void)state;
-    assert_true(protection_is_more_readable(0644, 0600));
-    assert_true(protection_is_more_readable(0640, 0600));
-    assert_true(protection_is_more_readable(0644, 0640));
-    assert_false(protection_is_more_readable(0644, 0604));
-    assert_false(protection_is_more_readable(0660, 0440));
-    assert_false(protection_is_more_readable(0600, 0400));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct protection p = { .acl = (char *)cases[i].acl };
+        const struct protection limit = { .acl = (char *)cases[i].limit };
+        char *acl = protection_restrict_acl(&p, &limit);
+        assert_int_equal(protection_acl_is_wider(&p, &limit), cases[i].is_wider);
+        assert_string_equal(acl ? acl : "-", cases[i].restricted ? cases[i].restricted : "-");
+        free(acl);
+    }
+}
+
+static void test_stored_mode_does_not_override_a_narrower_one(void **state)
+{
+    struct protection p = { .mode = S_IFREG, .acl = strdup("world:anyone:r\n" STORED_MODE) };
+    (void)state;
+    protection_apply_metadata(&p);
+    protection_set_mode(&p, 0744);
+    assert_string_equal(p.acl, "world:anyone:r\n" STORED_MODE);
+    protection_set_mode(&p, 0600);
+    assert_string_equal(p.acl, "world:anyone:r\n");
+    assert_int_equal(p.mode, S_IFREG | 0600);
+    assert_false(p.has_metadata);
+    free(p.acl);
 }
 
 static void test_damage_is_reported_with_its_line(void **state)
@@ -240,7 +272,8 @@ int main(void)
         cmocka_unit_test(test_log_has_a_stable_format),
         cmocka_unit_test(test_unknown_keys_stay_and_padding_goes),
         cmocka_unit_test(test_keep_is_replaced_in_the_header_and_limits_the_copies),
-        cmocka_unit_test(test_wider_read_permission_is_recognised),
+        cmocka_unit_test(test_restricted_acl_gains_no_reader),
+        cmocka_unit_test(test_stored_mode_does_not_override_a_narrower_one),
         cmocka_unit_test(test_damage_is_reported_with_its_line),
         cmocka_unit_test(test_full_log_fits_in_a_znode_and_unstored_values_displace_no_copy),
         cmocka_unit_test(test_skipped_number_never_expires),
