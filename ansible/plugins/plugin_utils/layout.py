@@ -15,7 +15,8 @@ PUBLISHED = {"publisher": "cdrwa", "follower": "r"}
 ACL_OF_MOUNT = {
     "publisher": PUBLISHED,
     "follower": {"publisher": "cdrwa", "follower": "cdrw"},
-    "writer": {**PUBLISHED, "writer": "cdrwa"},
+    # The publisher may create nothing here. Its znodes do not admit the writers, so one lock file would keep them all out.
+    "writer": {**PUBLISHED, "publisher": "drwa", "writer": "cdrwa"},
 }
 
 

@@ -17,8 +17,8 @@ def load(package, names):
     return [importlib.import_module(f"collection.{package}.{name}") for name in names.split()]
 
 
-certificates, changes, ensemble, errors, issuer, logins, ownership, packages, plan, render, secret_files, settings, store = load(
-    "plugin_utils", "certificates changes ensemble errors issuer logins ownership packages plan render secret_files settings store"
+certificates, changes, ensemble, errors, issuer, layout, logins, ownership, packages, plan, render, secret_files, settings, store = load(
+    "plugin_utils", "certificates changes ensemble errors issuer layout logins ownership packages plan render secret_files settings store"
 )
 disks, paths, pem, server_utils, tree = load("module_utils", "disks paths pem server tree")
 Refusal = errors.Refusal

@@ -9,7 +9,8 @@ import pytest
 from kazoo.security import make_digest_acl
 
 from harness.bench import ZKCLI
-from harness.collection import NATIVE, RELEASE, SERVERS, Refusal, Site, changes, disks, make_state, packages, paths, server_utils, settings, tree
+from harness.collection import (NATIVE, RELEASE, SERVERS, Refusal, Site, changes, disks, layout, logins, make_state, packages, paths, server_utils,
+                                settings, tree)
 
 
 @pytest.fixture
@@ -289,3 +290,22 @@ def test_a_change_of_a_password_reaches_every_znode_that_it_may(bench, new_serve
     assert {f"digest:{entry.id.id}" for path in names[:10] for entry in zk.get_acls(path)[0]} == {identify(new)}
     with pytest.raises(tree.TreeError, match="may not change /app/note"):
         walk.update_logins("/app/note")
+
+
+def test_the_publisher_cannot_create_a_lock_file_that_would_keep_the_writers_out(bench, server, new_mount):
+    passwords = logins.Passwords(dict.fromkeys(settings.LOGINS, "password"), {})
+    ids = {login: passwords.list_ids(login) for login in settings.LOGINS}
+    options = {}
+    for login in "publisher", "writer":
+        auth_file = bench.path(f"{login}.auth")
+        auth_file.write_text(passwords.format_auth_file(login))
+        auth_file.chmod(0o600)
+        options[login] = [f"auth_file={auth_file}", *(f"acl={ids[name][0]}:{perms}" for name, perms in layout.ACL_OF_MOUNT[login].items())]
+    znodes = [layout.znode("/app", layout.PUBLISHED, "keep"), *layout.list_subtree_znodes("/app", [], has_writers=True)]
+    tree.Tree([str(ZKCLI), "-server", server.hosts, "-o", options["publisher"][0]], ids, is_dry_run=False).lay_out(znodes)
+    publisher, writer = (new_mount(login, hosts=f"{server.hosts}/app", options=options[login]) for login in options)
+    (writer / "shared/jobs").mkdir()
+    for name in "shared/lock", "shared/jobs/lock":
+        assert "Permission denied" in bench.run(["flock", publisher / name, "true"], check=False).stderr
+        bench.run(["flock", writer / name, "true"])
+        (publisher / name).unlink()
