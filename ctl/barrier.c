@@ -58,7 +58,7 @@ struct census {
     int waiting;        /* the number of members that have not been admitted */
     int inside;         /* the number of members that have been admitted */
     int of_round;       /* the number of members admitted together with this process, or earlier */
-    /* One of those members. A hash chooses it, so that half of the others leave first on average. */
+    /* One of those members. A hash chooses it, so that about half of them leave before it. */
     char sample[NAME_MAX + 1];
     uint64_t sample_hash;
 };

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/base/acl_text.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 enum { LINE_EXTRA_BYTES = 3 };
 
 static const char escaped_suffix[] = ".escaped";
+static const char unescaped[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
 /* Returns true if the reader finds exactly this id in the line. */
 static bool is_read_back(const char *line, size_t len, const char *id)
@@ -39,7 +39,7 @@ static bool print_entry(const struct ACL *entry, struct buf *out)
         out->len = start;
         buf_printf(out, "%s%s:", id->scheme, escaped_suffix);
         for (const uint8_t *at = (const uint8_t *)id->id; *at; at++) {
-            buf_printf(out, *at < 0x80 && isalnum(*at) ? "%c" : "%%%02X", *at);
+            buf_printf(out, strchr(unescaped, *at) ? "%c" : "%%%02X", *at);
         }
         buf_printf(out, ":%s\n", perms);
     }
@@ -58,6 +58,11 @@ int acl_print(const struct ACL_vector *acl, struct buf *out)
     return 0;
 }
 
+static int hex_value(char c)
+{
+    return c >= '0' && c <= '9' ? c - '0' : c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+}
+
 /* Undoes print_entry's escapes in place, if the scheme has their suffix. */
 static void unescape(struct Id *id)
 {
@@ -68,8 +73,9 @@ static void unescape(struct Id *id)
     *suffix = '\0';
     char *to = id->id;
     for (const char *at = id->id; *at; to++) {
-        bool is_escape = at[0] == '%' && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2]);
-        long byte = is_escape ? strtol((const char[]){ at[1], at[2], '\0' }, NULL, 16) : 0;
+        int high = at[0] == '%' ? hex_value(at[1]) : -1;
+        int low = high >= 0 ? hex_value(at[2]) : -1;
+        int byte = low >= 0 ? high * 16 + low : 0;
         *to = (char)(byte != 0 ? byte : *at);
         at += byte != 0 ? 3 : 1;
     }

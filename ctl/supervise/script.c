@@ -81,7 +81,8 @@ static int open_pipe(struct pollfd *reader, int *writer)
 }
 
 /* Returns true if a reload's standard output must go through error_stream_write, so that a failure
- * of the log cannot fail the reload. That is so if both streams are one log, or the reader is gone. */
+ * of the log cannot fail the reload. That is so if both streams are one log, or if its reader is
+ * gone. */
 static bool must_relay_output(void)
 {
     struct stat out;

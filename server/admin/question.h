@@ -33,7 +33,7 @@ struct question {
     unsigned wanted;        /* bits of enum list_kind */
     enum question_action action;
     int64_t trace_mask;
-    /* owned; a visitor of the admin port, whose lists are limited to what that login admits. NULL: no limit */
+    /* owned; the login of the admin port's visitor, which limits the lists. NULL: no limit */
     struct admin_credentials *visitor;
     struct znode_view *znode; /* owned; NULL: none is asked for */
     struct znode_edit *edit;  /* likewise; answered when it is made, or refused */

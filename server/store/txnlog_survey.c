@@ -9,7 +9,7 @@
 /* How far beyond the next valid record the end of a damaged one is sought, in case that record is
  * inside its value. Without a limit, each damaged place would cost a reading of the whole file. */
 enum { OVERLAP_BYTES_MAX = 4 << 20 };
-/* Once futile searches have read this much more than the file's size, searches stay near the damage. */
+/* Searches stay near the damage once futile ones have read this much more than the file's size. */
 enum { OVERLAP_SPARE_BYTES = 4 * OVERLAP_BYTES_MAX, OVERLAP_BYTES_MIN = 16 << 10 };
 
 /* Returns the offset up to which the end of the damaged record before `next` is sought. */

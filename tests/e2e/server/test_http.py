@@ -9,7 +9,6 @@ import socket
 import subprocess
 
 import pytest
-from kazoo.security import make_digest_acl
 from harness import rawzk as z
 from harness.admin import (
     CHARTED,
