@@ -419,11 +419,28 @@ static void on_ephemeral(struct mirror *m, struct visit *v)
     end_visit(m, v);
 }
 
+static bool has_sibling(const struct mirror *m, const struct node *n, const char *name)
+{
+    char *path = name_join(n->parent->path, name);
+    bool has = find(m, path) != NULL;
+    free(path);
+    return has;
+}
+
+/* Returns true if the znode is the roster of a group of `zkfsctl follow`. Each host rewrites its
+ * file there with every version, so copying those files would cost a fleet quadratically many
+ * requests. Nothing reads them during an outage. */
+static bool is_roster(const struct mirror *m, const struct node *n)
+{
+    return strcmp(strrchr(n->path, '/'), "/members") == 0 && has_sibling(m, n, "hosts") &&
+           has_sibling(m, n, "turns") && has_sibling(m, n, "retry");
+}
+
 static void on_children(struct mirror *m, struct visit *v, const struct zkc_result *result)
 {
     struct node *n = v->node;
     v->is_listed = result->rc == ZOK;
-    set_children(m, n, v->is_listed ? result->names : NULL);
+    set_children(m, n, v->is_listed && !is_roster(m, n) ? result->names : NULL);
     if (!v->is_listed) {
         continue_with(m, v, MIRROR_EXISTS);
         return;

@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from harness.bench import BIN, REPO
+from harness.publishing import Group
 from harness.waiting import wait_for
 
 SCRIPT = BIN / "zkfs-follower-metrics"
@@ -43,6 +44,22 @@ def test_each_host_has_its_state_and_each_group_its_size(bench, ctl, mount):
     wait_for("both hosts have reported", lambda: re.match(reports, ctl.run("wait", source, "--group", group).stdout))
     done = collect(bench, source, group)
     assert (done.returncode, done.stderr, read_metrics(bench)) == (0, "", expected)
+
+
+def test_absent_host_is_no_follower_and_has_the_time_of_its_version(bench, ctl, mount, zk):
+    Group(ctl, mount).start(1)
+    times = {"january": 1798761599 + 86400, "leap day": 1835481599, "march": 1835481600}
+    for name, since in times.items():
+        zk.create(f"/rollout/members/{name}", b"zkfsctl 1\nstate applied\nversion 1\nsince %d\n" % since)
+    mount.sync()
+    group = f'group="{mount.path}/rollout"'
+    assert collect(bench, mount / "conf", mount / "rollout").returncode == 0
+    assert set(read_metrics(bench)) == {
+        f"zkfs_followers{{{group}}} 1",
+        f'zkfs_follower{{{group},host="h0",state="applied"}} 1',
+        *(f'zkfs_follower{{{group},host="{name}",state="absent"}} 1' for name in times),
+        *(f'zkfs_follower_applied_timestamp_seconds{{{group},host="{name}"}} {since}' for name, since in times.items()),
+    }
 
 
 def test_group_without_hosts_counts_zero_and_the_cause_is_printed(bench, mount):

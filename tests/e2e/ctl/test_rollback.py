@@ -75,7 +75,8 @@ def test_rollback_stops_at_a_second_sick_host_and_names_the_remedies(ctl, mount,
     if remedy == "--retry":
         group.followers["h1"].terminate()
         wait_for("h1 has left", lambda: "h1" not in zk.get_children("/rollout/hosts"))
-    assert group.publish("v1", remedy, *[1] * (remedy == "--tolerate")).returncode == 0 and group.having("v1") == 3
+    status = 3 if remedy == "--retry" else 0
+    assert group.publish("v1", remedy, *[1] * (remedy == "--tolerate")).returncode == status and group.having("v1") == 3
 
 
 @pytest.mark.thorough

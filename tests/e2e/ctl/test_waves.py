@@ -97,6 +97,14 @@ def test_waves_follow_each_other_with_the_script_between_them(bench, waves):
     assert os.listdir(bench.path("tmp")) == [] and not (waves.root / "unfinished").exists()
 
 
+def test_absent_host_stops_no_wave_but_changes_the_status(waves):
+    (waves.start().root / "canary/rollout/members/gone").write_text("zkfsctl 1\nstate pending\nhost gone\n")
+    assert waves.run("v2") == (3, "v2", "v2", "v2") and waves.installed() == ["v2"] * 3
+    assert not (waves.root / "unfinished").exists()
+    assert waves.run("not-west") == (1, "v2", "v2", "v2")
+    assert waves.run("v2") == (3, "v2", "v2", "v2")
+
+
 def test_rejected_value_is_taken_back_in_reverse_order(waves):
     waves.start()
     assert waves.run("bad") == (1, "v1", "v1", "v1") and not (waves.root / "east/history").exists()

@@ -130,6 +130,26 @@ static void test_report_has_a_stable_format(void **state)
     assert_true(words_hash(WORDS_HASH_START, "a", 1) == UINT64_C(0xaf63dc4c8601ec8c));
 }
 
+static void test_record_of_a_member_has_a_stable_format_and_ignores_retries(void **state)
+{
+    static const char text[] =
+        "zkfsctl 1\nstate applied\nversion 8c2f\nhost web3\nsince 1800000000\n";
+    struct report record = { .host = "web3" };
+    struct buf bytes = BUF_EMPTY;
+    (void)state;
+    assert_false(report_has_content(&record, ""));
+    report_set_content(&record, "8c2f-0x1c", 1800000000);
+    report_format(&record, &bytes);
+    char *formatted = buf_take_str(&bytes);
+    assert_string_equal(formatted, text);
+    free(formatted);
+    report_parse(&record, text, sizeof(text) - 1);
+    assert_int_equal(record.since_s, 1800000000);
+    assert_true(report_has_content(&record, "8c2f-0x99"));
+    assert_false(report_has_content(&record, "8c2-0x1c"));
+    assert_false(report_has_content(&record, "8c2f0-0x1c"));
+}
+
 static void test_only_an_undecided_host_with_a_known_source_follows_another(void **state)
 {
     struct report host = parse("zkfsctl 1\nstate applied\nversion v\nhost h\nsource ../a\n");
@@ -240,6 +260,7 @@ int main(void)
         cmocka_unit_test(test_loss_or_stop_cuts_the_linger_time),
         cmocka_unit_test(test_script_is_terminated_killed_and_given_up),
         cmocka_unit_test(test_report_has_a_stable_format),
+        cmocka_unit_test(test_record_of_a_member_has_a_stable_format_and_ignores_retries),
         cmocka_unit_test(test_only_an_undecided_host_with_a_known_source_follows_another),
         cmocka_unit_test(test_long_message_is_cut_between_characters),
         cmocka_unit_test(test_failed_abandoned_or_unknown_turn_holds_the_version),

@@ -666,6 +666,33 @@ static void test_version_is_rejected_only_if_no_host_has_applied_it(void **state
     }
 }
 
+static void test_absent_hosts_that_lack_the_version_count_against_the_limit(void **state)
+{
+    static const struct {
+        const char *running;
+        int missed, current, limit;
+        bool is_covered;
+    } cases[] = {
+        { "aa", 1, 0, 1, true }, { "aa", 1, 0, 0, false },  { "aa", 2, 0, 9, false },
+        { "aa", 2, 1, 2, true }, { "aaaf", 1, 0, 2, true }, { "aaaf", 1, 0, 1, false },
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct tolerance t = { .limit = cases[i].limit };
+        struct census c = take_census(cases[i].running);
+        enum tolerance_verdict verdict = tolerance_judge(&t, &c, 0);
+        for (int n = 0; n < cases[i].missed + cases[i].current; n++) {
+            struct report record = { 0 };
+            report_set_content(&record, n < cases[i].missed ? previous_version : new_version, 1);
+            census_add_absent(&c, "absent", &record);
+        }
+        assert_int_equal(c.counts.missed, cases[i].missed);
+        assert_int_equal(tolerance_judge(&t, &c, 0), verdict);
+        assert_int_equal(tolerance_covers_missed(&t, &c), cases[i].is_covered);
+        census_fini(&c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -678,6 +705,7 @@ int main(void)
         cmocka_unit_test(test_decisions_about_a_new_value),
         cmocka_unit_test(test_decisions_during_a_rollback),
         cmocka_unit_test(test_decisions_during_a_rollback_without_tolerate),
+        cmocka_unit_test(test_absent_hosts_that_lack_the_version_count_against_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
