@@ -94,3 +94,19 @@ int generation_check(const struct content *c)
     }
     return err;
 }
+
+bool generation_has_whole_listing(const struct content *c)
+{
+    const struct generation *top = &c->entries[0].generation;
+    int64_t newest = 0;
+    for (size_t i = 0; i < c->count && top->state == GENERATION_KNOWN; i++) {
+        int64_t pzxid = 0;
+        if (S_ISDIR(c->entries[i].mode) &&
+            mount_read_number(c->entries[i].origin, "pzxid", &pzxid) != 0) {
+            return false;
+        }
+        newest = pzxid > newest ? pzxid : newest;
+    }
+    /* The two zxids are also equal in a directory that mkdir has just created. */
+    return c->count > 1 && newest > 0 && newest == top->mzxid;
+}

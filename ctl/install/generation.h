@@ -22,5 +22,8 @@ void generation_note_missing(struct content_entry *dir, const char *path);
  * subdirectory that has been removed is not an error, and neither is a directory that was read from
  * the cache of a mount without a server. */
 int generation_check(const struct content *c);
+/* Returns true if the last entries that were created or deleted in the directory tree were those of
+ * a transaction. */
+bool generation_has_whole_listing(const struct content *c);
 
 #endif
