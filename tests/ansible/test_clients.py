@@ -64,4 +64,5 @@ def test_writers_lock_and_register(web3):
 def test_a_follower_that_leaves_the_inventory_is_removed(web3):
     web3.deploy("--limit", "web3", inventory=WITH_WRITERS, zkfs_follow=FOLLOW[:1])
     assert web3.on("web3", "cd /etc/systemd/system; ls zkfsctl-*; pgrep -c zkfsctl").split() == ["zkfsctl-follow-motd.service", "1"]
+    assert web3.on("ci", "cd /mnt/zk/rollouts; ls */members/web3").split() == ["motd/members/web3"]
     assert not web3.deploy("--limit", "web3", inventory=WITH_WRITERS, zkfs_follow=FOLLOW[:1]).changed

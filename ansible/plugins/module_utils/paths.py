@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Names the files that both the control machine and the modules on the hosts refer to."""
+import re
 
 HEADER = "# Ansible manages this file, through the collection zkfs.hosts.\n"
 # This line begins a host's certificate file, and names the CA without the need to parse a certificate on the host.
@@ -27,6 +28,12 @@ ORIGINALS = f"{STATE_DIRECTORY}/originals"
 def stamp_of(unit: str) -> str:
     """A stamp says which settings a unit runs with. Unlike a handler's notification, it survives an interrupted run."""
     return f"{STATE_DIRECTORY}/{unit}.applied"
+
+
+def member_of(unit_text: str) -> str:
+    """Returns the file in which its group remembers the follower of this unit, relative to the subtree, or "" for another file."""
+    found = re.search(r'^Description=Configuration of \S+ from (\S+)$.*^    "--group=\1/([^"]+)" "--name=([^"]+)"', unit_text, re.M | re.S)
+    return f"{found[2]}/members/{found[3]}" if found else ""
 
 
 def tls_options(directory: str) -> str:

@@ -106,6 +106,10 @@ class Tree:
                 if not self.is_dry_run:
                     self.run([["setAcl", path, ",".join(sorted(acl))]])
 
+    def delete(self, paths: list[str]) -> None:
+        missing = self.run([["stat" if self.is_dry_run else "delete", path] for path in paths], (MISSING,))[1]
+        self.changed += [path for path in paths if path not in missing]
+
     def replace_ids(self, entries: set[str]) -> set[str]:
         replaced = set()
         for entry in entries:

@@ -82,6 +82,7 @@ def read_files() -> dict[str, Any]:
                 # These two say what a mount shows, and where a follower installs its source.
                 "chroot": "".join(re.findall(r"^ZKFS_HOSTS=[^/\n]*(\S*)", text, re.MULTILINE)),
                 "target": "".join(re.findall(r'^ExecStart=.* ("--to=.*") \\$', text, re.MULTILINE)),
+                "member": paths.member_of(text),
             }
     return files
 

@@ -29,6 +29,11 @@ options:
     type: list
     elements: dict
     default: []
+  deleted:
+    description: The paths of childless znodes to delete if they exist.
+    type: list
+    elements: str
+    default: []
   subtree:
     description: >-
       A subtree in which every ACL entry of a login is replaced by entries for all ids of that login. The module passes over the
@@ -47,6 +52,7 @@ def main() -> None:
         "options": {"type": "str", "required": True},
         "identities": {"type": "dict", "required": True, "no_log": True},
         "znodes": {"type": "list", "elements": "dict", "default": []},
+        "deleted": {"type": "list", "elements": "str", "default": []},
         "subtree": {"type": "str"},
     }
     module = AnsibleModule(options, supports_check_mode=True)
@@ -54,6 +60,7 @@ def main() -> None:
     tree = Tree(zkcli, module.params["identities"], module.check_mode)
     try:
         tree.lay_out(module.params["znodes"])
+        tree.delete(module.params["deleted"])
         if module.params["subtree"]:
             tree.update_logins(module.params["subtree"])
     except TreeError as error:

@@ -175,6 +175,8 @@ def find_client_changes(
     outdated = [unit for unit in mounts + followers if unit["is_outdated"]]
     old_units = {path for path, found in state["files"].items() if path.startswith(paths.UNIT_DIRECTORY) and found["is_managed"]}
     removed = sorted(old_units - {each["path"] for each in unit_files})
+    members = {each["path"]: paths.member_of(each["content"]) for each in unit_files}
+    leaving = {path: state["files"][path]["member"] for path in sorted(old_units) if state["files"][path]["member"] != members.get(path)}
     # The state is from before the server's part of the run, which has installed the packages that both parts need.
     own_packages = [package for package in packages if not host.is_server or package.name == "zkfs"]
     return {
@@ -188,6 +190,8 @@ def find_client_changes(
         "unit_files": list_differing(state, unit_files),
         "old_stamps": [unit["stamp_path"] for unit in outdated if unit["stamp_path"] in state["files"]],
         "removed_units": [os.path.basename(path) for path in removed],
+        "moved_units": [os.path.basename(path) for path in leaving if path in members],
+        "retired_members": [f"{host.shared.subtree}/{member}" for member in leaving.values() if member],
         "removed_files": [each for path in removed for each in (paths.stamp_of(os.path.basename(path)), path)],
         "mounts": mounts,
         "followers": followers,

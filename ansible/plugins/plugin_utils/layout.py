@@ -50,5 +50,6 @@ def list_subtree_znodes(subtree: str, groups: list[str], has_writers: bool) -> l
             znode(f"{subtree}/{group}/retry", PUBLISHED, "set", is_directory=False),
             znode(f"{subtree}/{group}/hosts", {**PUBLISHED, "follower": "cdr"}, "set"),
             znode(f"{subtree}/{group}/turns", {**PUBLISHED, "follower": "cr"}, "set"),
+            znode(f"{subtree}/{group}/members", {**PUBLISHED, "follower": "cr"}, "set"),
         ]
     return znodes + ([znode(f"{subtree}/{SHARED}", ACL_OF_MOUNT["writer"], "set")] if has_writers else [])

@@ -110,7 +110,8 @@ class Site:
         state["versions"].update((package.name, package.version) for package in found["chosen"])
         state["packages"] = list(state["versions"])
         for file in found["secret_files"] + found.get("unit_files", []):
-            self.put(name, **file, target=next((word for word in file["content"].split() if word.startswith('"--to=')), ""))
+            target = next((word for word in file["content"].split() if word.startswith('"--to=')), "")
+            self.put(name, **file, target=target, member=paths.member_of(file["content"]))
         for path, content in found.get("mount_files", {}).items():
             self.put(name, path, content, chroot=made["subtree"])
         for unit in found.get("mounts", []) + found.get("followers", []):

@@ -132,6 +132,32 @@ def test_a_followers_file_is_kept_only_before_its_first_start(site):
     assert site.find_changes("web", made)["new_targets"] == ["/etc/nginx/other.conf"]
 
 
+def test_a_follower_that_is_removed_or_moves_is_retired_from_its_group(site):
+    def changes_of(*follow):
+        site.variables["zkfs_follow"] = list(follow)
+        found = site.find_changes("web", site.plan())
+        return found["moved_units"], found["retired_members"]
+
+    kept, other = ({"name": name, "source": name, "to": f"/etc/{name}"} for name in ("kept", "other"))
+    site.variables["zkfs_follow"] = [kept, other]
+    site.deploy()
+    acls = {znode["path"]: znode["acl"] for znode in site.plan()["subtree_znodes"]}
+    assert acls["/app/rollouts/kept/members"] == acls["/app/rollouts/kept/turns"]
+    assert changes_of(kept, {**other, "to": "/etc/elsewhere"}) == ([], [])
+    assert changes_of(kept) == ([], ["/app/rollouts/other/members/web"])
+    assert changes_of(kept, {**other, "group": "new"}) == (["zkfsctl-follow-other.service"], ["/app/rollouts/other/members/web"])
+
+
+def test_retiring_deletes_what_is_there(new_server):
+    server = new_server("zkserver").start()
+    zk = server.client()
+    zk.create("/members/web", makepath=True)
+    for is_dry_run in True, False:
+        znodes = tree.Tree([str(ZKCLI), "-server", server.hosts], {}, is_dry_run)
+        znodes.delete(["/members/gone", "/members/web"])
+        assert (znodes.changed, bool(zk.exists("/members/web"))) == (["/members/web"], is_dry_run)
+
+
 # ---- the server's directories
 
 

@@ -3,7 +3,21 @@
   ansible.builtin.systemd: {name: "{{ item }}", state: stopped, enabled: false}
   loop: "{{ zkfs_changes.removed_units }}"
 
-- name: Remove those followers' files
+- name: Stop the followers that move to another group
+  ansible.builtin.systemd: {name: "{{ item }}", state: stopped}
+  loop: "{{ zkfs_changes.moved_units }}"
+
+# The old units are still there, so the next run repeats this task if this one is interrupted.
+- name: Retire the stopped followers from their groups
+  zkfs.hosts.znodes:
+    servers: "{{ zkfs_plan.servers }}"
+    options: "{{ zkfs_plan.publisher_connection }}"
+    identities: "{{ zkfs_changes.identities }}"
+    deleted: "{{ zkfs_changes.retired_members }}"
+  delegate_to: "{{ zkfs_plan.publisher or inventory_hostname }}"
+  when: zkfs_changes.retired_members | length > 0 and zkfs_plan.publisher != "" and not ansible_check_mode
+
+- name: Remove the files of the followers that the inventory no longer has
   ansible.builtin.file: {path: "{{ item }}", state: absent}
   loop: "{{ zkfs_changes.removed_files }}"
 
