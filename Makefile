@@ -175,7 +175,7 @@ deb: ## install what is missing, build, make the Debian packages zkserver, zkfs 
 	@IS_INNER=yes $(MAKE) --no-print-directory all
 	+$(Q)scripts/make-deb
 
-release: ## make the tarballs, RPMs, Debian packages, chart and checksums in build/release; needs micromamba
+release: ## make the tarballs, RPMs, Debian packages with zkfs-bundled, chart and checksums in build/release; needs micromamba
 	+$(Q)IS_INNER=yes scripts/make-release
 
 # ---- run ----------------------------------------------------------------------------------------
