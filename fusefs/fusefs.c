@@ -320,7 +320,7 @@ static void wait_until_settled(struct fusefs *fs)
     pthread_mutex_unlock(&fs->lock);
 }
 
-/* No lease is given after MOUNT_ON_STOP, so this takes at most half a session timeout. */
+/* No lease is given after MOUNT_ON_STOP, so this takes at most a session timeout. */
 static void wait_for_leases(struct fusefs *fs)
 {
     pthread_mutex_lock(&fs->lock);

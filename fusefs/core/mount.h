@@ -109,9 +109,8 @@ bool mount_is_changing(const struct core *core);
  * that issued the write then fails with EINTR. */
 bool mount_is_withdrawing(const struct core *core);
 
-/* Returns true if a program that holds a lock has read a lease from the attribute user.zk.lease,
- * and that lease has not ended yet. Closing the session now would release the lock while the
- * program still relies on it. */
+/* Returns true if a program that still holds a lock has read the attribute user.zk.lease within
+ * the last session timeout. Closing the session now could release the lock of a running job. */
 bool mount_has_lease(const struct core *core, int64_t now_ms);
 
 /* Returns true if the watch event concerns a directory that is marked with user.zk.quiet: either

@@ -73,7 +73,7 @@ struct lock {
     bool is_just_created;    /* during the step of that create's success */
     bool is_next;            /* only a released lock is before it, see lock_local.h */
     bool is_waiting;         /* it is counted in inode->lock_waits */
-    int64_t leased_until_ms; /* monotonic; its holder may rely on user.zk.lease until then */
+    int64_t leased_until_ms; /* monotonic; a stopping daemon keeps the lock until then */
     struct lock_sm sm;
 };
 

@@ -81,7 +81,10 @@ static void get_lease(struct request *r, const struct op *op)
         reply_err(r, ESHUTDOWN);
         return;
     }
-    l->leased_until_ms = r->core->now.ms + r->core->session.timeout_ms / 2;
+    /* A lease promises half the timeout, which is when a job gets its SIGKILL. The other half is
+     * the margin for a late signal, as it is when the host loses its network. */
+    l->leased_until_ms = r->core->now.ms + r->core->session.timeout_ms;
+    dirty_note(&l->dirty);
     struct lease *lease = request_keep(r, sizeof(*lease), REQUEST_READS);
     if (!lease) {
         return;

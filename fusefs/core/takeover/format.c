@@ -442,6 +442,7 @@ void format_lock(struct record *r, struct lock *l)
     FIELD(l->sm.is_dir);
     FIELD(l->sm.session_id);
     FIELD(l->sm.fence);
+    FIELD(l->leased_until_ms);
 }
 
 void format_locker(struct record *r, struct locker *locker)
