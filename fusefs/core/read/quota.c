@@ -6,6 +6,7 @@
 
 #include "client/base/ensemble.h"
 #include "common/proto/quota_text.h"
+#include "common/hosts.h"
 #include "common/xalloc.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/step/denial_log.h"
@@ -32,8 +33,7 @@ void quotas_fini(struct quotas *q)
 
 static char *path_on_server(const struct core *core, const char *path)
 {
-    const char *chroot = strchr(core->options->hosts, '/');
-    return xasprintf("%s%s", chroot && chroot[1] ? chroot : "", path[1] ? path : "");
+    return xasprintf("%s%s", hosts_chroot(core->options->hosts), path[1] ? path : "");
 }
 
 static bool is_current(const struct core *core)
