@@ -82,6 +82,22 @@ static int list_instance(const struct ctl_options *o, const char *name)
     return fd;
 }
 
+/* Closes the descriptor that keeps the instance's znode alive, and waits for the delete. The mount
+ * reads the znode before it deletes it, and replies arrive in order, so two round trips suffice. */
+static void unlist_instance(const char *dir, const char *name, int entry)
+{
+    char *path = xasprintf("%s/%s", dir, name);
+    int64_t listed = 0;
+    int64_t left = 0;
+    int err = mount_holds_znode(entry, dir) ? mount_read_number(path, "czxid", &listed) : -ESTALE;
+    close(entry);
+    if (mount_reach_server(dir) == 0 && !err && mount_reach_server(dir) == 0 &&
+        mount_read_number(path, "czxid", &left) == 0 && left == listed) {
+        say("cannot remove %s from %s until its ACL allows the mount to delete", name, dir);
+    }
+    free(path);
+}
+
 /* Runs the health check, and returns true if it succeeded. *failures counts the consecutive failed
  * checks. */
 static bool check_health(const struct ctl_options *o, bool is_listed, int64_t *failures)
@@ -138,7 +154,9 @@ static int keep_listed(const struct ctl_options *o, const char *name)
         bool must_change =
             is_healthy ? !mount_holds_znode(entry, o->path) : failures >= o->failures;
         if (!signals_stop() && must_change) {
-            files_close(entry);
+            if (entry >= 0) {
+                unlist_instance(o->path, name, entry);
+            }
             entry = is_healthy ? list_instance(o, name) : -EAGAIN;
             if (is_refusal(o->path, entry) && !was_listed && !signals_stop()) {
                 return CTL_EXIT_UNAVAILABLE;
@@ -149,8 +167,7 @@ static int keep_listed(const struct ctl_options *o, const char *name)
         await_change(o, &monitor, name, entry);
     }
     if (entry >= 0) {
-        close(entry);
-        (void)mount_reach_server(o->path); /* wait for the delete, since replies arrive in order */
+        unlist_instance(o->path, name, entry);
     }
     return 0;
 }

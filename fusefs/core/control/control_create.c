@@ -19,6 +19,7 @@
 #include "fusefs/core/file/zk_write.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/denial_log.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -51,6 +52,7 @@ struct gone {
     char *path;    /* owned */
     int64_t czxid; /* the czxid of the znode to delete, or 0 if unknown */
     int64_t session_id;
+    bool was_denied; /* an ACL has refused the delete, which has been logged */
 };
 
 static void gone_free(struct gone *g)
@@ -76,6 +78,28 @@ static void learn_gone(struct gone *g)
 static void gone_check(struct gone *g);
 static bool control_is_held(struct core *core, const char *path);
 
+static void on_denial_pause(void *arg, bool is_due)
+{
+    struct gone *g = arg;
+    if (is_due) {
+        gone_check(g);
+    } else {
+        gone_free(g);
+    }
+}
+
+static void retry_denied(struct gone *g)
+{
+    if (!g->was_denied) {
+        action_log(g->core, LOG_WARN, "control",
+                   "cannot delete an ephemeral znode path=%s: its parent's ACL denies it; it "
+                   "stays until the ACL allows it",
+                   g->path);
+    }
+    g->was_denied = true;
+    zk_request_timer(g->core, DENIAL_RETRY_MS, on_denial_pause, g);
+}
+
 static void on_deleted(void *arg, const struct zkc_result *result)
 {
     struct gone *g = arg;
@@ -83,10 +107,8 @@ static void on_deleted(void *arg, const struct zkc_result *result)
     if (rc == ZOK) {
         learn_gone(g);
     } else if (rc == ZNOAUTH) {
-        action_log(g->core, LOG_WARN, "control",
-                   "cannot delete an ephemeral znode path=%s: its parent's ACL denies it; it "
-                   "stays until the session ends",
-                   g->path);
+        retry_denied(g);
+        return;
     } else if (rc != ZNONODE && rc != ZCLOSING) {
         /* The connection was lost, or the znode's version has changed, so check the znode again. */
         gone_check(g);
@@ -125,8 +147,12 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
 {
     if (!node->dead) {
         struct gone *g = xmalloc(sizeof(*g));
-        *g = (struct gone){ core, inode_ref(node), xstrdup(node->path),
-                            node->stat_known ? node->stat.czxid : 0, session_id };
+        *g = (struct gone){ core,
+                            inode_ref(node),
+                            xstrdup(node->path),
+                            node->stat_known ? node->stat.czxid : 0,
+                            session_id,
+                            false };
         control_need_state(node)->leaving_session_id = session_id;
         gone_check(g);
     }

@@ -19,6 +19,9 @@ struct core;
 struct zk_request;
 struct zkc_result;
 
+/* The pause before the denied delete of a lock's or a service's znode is repeated. */
+enum { DENIAL_RETRY_MS = 2000 };
+
 enum { DENIALS_MAX = 500, DENIALS_READS_PER_DIR = 10 };
 
 /* A flag for a read, beside the ZKC_ flags. A denial of that read is expected, and not logged. */

@@ -61,14 +61,6 @@ def test_lock_of_a_path_that_appears_as_a_file_has_no_entry_where_curator_looks(
     assert sum("-lock-" in name for name in zk.get_children("/job")) == entries
 
 
-def test_lock_stays_held_if_its_znode_may_not_be_deleted(bench, ctl, new_mount, zk):
-    zk.create("/job", None, acl=[make_acl("world", "anyone", create=True, read=True, write=True, admin=True)])
-    done = ctl.run("lock", new_mount("here") / "job", "--", "true")
-    assert (done.returncode, done.stderr) == (0, "")
-    zk.set_acls("/job", OPEN_ACL_UNSAFE)
-    assert ctl.run("lock", new_mount("there") / "job", "--nonblock", "--", "true").returncode == 75
-
-
 def test_private_file_is_open_to_every_client_if_the_mount_has_no_acl(bench, new_mount, zk):
     new_mount(options=["posix"])
     bench.sh("umask 077; printf secret >mnt/key")

@@ -4,7 +4,7 @@ import fcntl
 import os
 
 import pytest
-from kazoo.security import make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.ctl import await_log
 from harness.waiting import holds_for, wait_for
@@ -92,3 +92,50 @@ def test_host_may_still_write_what_it_cannot_read(ctl, bad_mount, zk):
     assert [ctl.run("enqueue", drop / "q", stdin="item").stdout for _ in range(2)] == ["item-0000000000\n", "item-0000000001\n"]
     assert ctl.run("register", drop / "web", "v", "--", "true").returncode == 0
     assert sorted(zk.get_children("/")) == ["q", "report", "web", "zookeeper"]
+
+
+def without_delete(read=True):
+    return [make_acl("world", "anyone", create=True, read=read, write=True, admin=True)]
+
+
+@pytest.mark.parametrize("exit_status, status, read, takeover", [(0, 69, True, False), (3, 3, False, False), (0, 69, True, True)])
+def test_denied_release_is_reported_and_repeated(bench, ctl, new_mount, zk, exit_status, status, read, takeover):
+    bench.expect_log(" WARN +lock cannot delete the lock znodes")
+    zk.create("/job", None)
+    mount = new_mount()
+    holder = ctl.start("lock", mount / "job", "--", "sh", "-c", f"echo up >log; until [ -e go ]; do sleep 0.02; done; exit {exit_status}")
+    ctl.await_lines("log", ["up"])
+    zk.set_acls("/job", without_delete(read))
+    bench.path("go").touch()
+    assert holder.wait() == status and "cannot release the lock" in holder.log()
+    if takeover:
+        mount.take_over()
+    requests = 'zkfs_zookeeper_requests_total{op="multi"}'
+    before = mount.stats()[requests]
+    wait_for("the delete is denied again", lambda: mount.stats()[requests] > before)
+    zk.set_acls("/job", OPEN_ACL_UNSAFE)
+    wait_for("the lock is free", lambda: not zk.get_children("/job"))
+    assert mount.process.log().count("cannot delete the lock znodes") == 1
+
+
+def test_directory_that_forbids_deletes_cannot_be_locked(ctl, new_mount, zk):
+    zk.create("/job", None, acl=without_delete())
+    mount = new_mount()
+    done = ctl.run("lock", mount / "job", "--", "echo", "ran")
+    assert (done.returncode, done.stdout, zk.exists("/job").cversion) == (69, "", 0) and "Permission denied" in done.stderr
+    zk.set_acls("/job", OPEN_ACL_UNSAFE)
+    assert ctl.run("lock", mount / "job", "--", "true").returncode == 0
+
+
+def test_denied_removal_of_a_service_is_reported_and_repeated(bench, ctl, mount, zk):
+    bench.expect_log(" WARN +control cannot delete an ephemeral znode")
+    allowed, denied = (ctl.start("register", mount / "web", name, "--drain", 0) for name in ("allowed", "denied"))
+    await_log(allowed, "listed allowed")
+    await_log(denied, "listed denied")
+    allowed.terminate()
+    zk.set_acls("/web", without_delete())
+    denied.terminate()
+    assert "cannot remove" not in allowed.log() and "cannot remove denied" in denied.log()
+    assert zk.get_children("/web") == ["denied"]
+    zk.set_acls("/web", OPEN_ACL_UNSAFE)
+    wait_for("the delete is repeated", lambda: not zk.get_children("/web"))
