@@ -30,7 +30,6 @@ struct machine {
     unsigned series_min; /* see mount_setup */
     int tree_watch;      /* the mount option */
     int empty_wait_ms;   /* the mount option */
-    int negative_timeout; /* the mount option */
     unsigned window;     /* of background requests */
     bool is_throttled;   /* its server refuses some background reads */
     bool has_late_marks; /* a program makes directories quiet while others use them */

@@ -31,10 +31,6 @@ void attr_fill(const struct core *core, const struct inode *inode, const struct 
  * the kernel to ask again, otherwise 0. */
 double attr_timeout(const struct core *core, const struct inode *inode);
 
-/* Whether the kernel may keep what it is told of a name in dir. Not while a deletion there waits to be announced: the event helper
- * has to find the name as it was, and not what somebody else has looked up since. */
-bool attr_keeps_names(const struct inode *dir);
-
 /* Fills in an entry with attributes, and counts the kernel's reference. reply_entry_sent gives that back if the answer fails. */
 void attr_fill_entry(const struct core *core, struct inode *inode, struct fuse_entry_param *out);
 

@@ -18,8 +18,7 @@ struct handle;
 struct inode;
 struct request;
 
-/* Replies to a LOOKUP. The entry either comes from attr_fill_entry, or is a negative entry, which
- * says that the name does not exist. */
+/* Replies to a LOOKUP with an entry that comes from attr_fill_entry. */
 void reply_with_entry(struct request *r, const struct fuse_entry_param *e);
 
 /* Replies with the entry of a newly created file or directory. If `opened` is not NULL, the reply

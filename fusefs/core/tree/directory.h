@@ -44,9 +44,10 @@ struct inode_directory {
     unsigned subdirs;        /* the number of live children that are directories */
     unsigned memfiles;       /* the number of live children that are in-memory files */
     struct listing *listing; /* a counted reference to the listing, or NULL if unknown */
-    /* True if the kernel has opened the directory, or has cached a negative entry in it. */
+    /* True if the kernel has opened the directory, or has looked up a missing name in it. */
     bool is_listing_used;
-    bool has_negative_entries; /* the kernel has cached a name in this directory as absent */
+    /* True if a daemon that this one has taken over from let the kernel cache a missing name. */
+    bool has_negative_entries;
     bool is_listing_saved; /* the listing has been saved for a daemon that takes over the mount */
     /* True if some children of the directory have not been read yet, and were therefore left out of
      * the state that is saved for a daemon that takes over the mount. */

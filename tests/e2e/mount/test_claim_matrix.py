@@ -30,13 +30,6 @@ OLD, NEW, GIVEN_TIME = b"old\n", b"the new, longer value\n", 9
 Wrong = namedtuple("Wrong", "options changes calls reason")
 KNOWN_WRONG = [
     Wrong(
-        "^(?!.*negative_timeout=0)",
-        "created",
-        "read|lseek|O_APPEND|O_RDWR|truncate|access|stat|mode|rename from|unlink|touch|given time|getxattr|listxattr|chmod|readlink"
-        "|read as another user",
-        "The kernel remembers that the name was missing, and does not ask.",
-    ),
-    Wrong(
         "",
         "deleted while open",
         "stat|mode|access|chmod|touch|given time|getxattr|listxattr",
@@ -471,6 +464,7 @@ def find_wrong_cells(bench, tap, new_mount):
 @pytest.mark.parametrize(
     "options, order, change",
     [
+        ("default", "unread", "created"),
         ("default", "unread", "recreated"),
         ("default", "unread", "directory recreated"),
         ("posix,allow_other", "reread", "link recreated"),
@@ -486,7 +480,7 @@ def test_every_call_after_a_mkdir_lock(find_wrong_cells, options, order, change)
     "options, lock, order",
     [
         (options, lock, order)
-        for options in ("default", "negative_timeout=0", "allow_other,page_cache", "posix,allow_other")
+        for options in ("default", "allow_other,page_cache", "posix,allow_other")
         for lock in LOCKS
         for order in ("unread", "reread")
         if (lock, order) != ("flock", "reread") and not (lock == "O_EXCL" and "allow_other" in options)

@@ -3,11 +3,11 @@
 import ctypes
 import errno
 import os
-import signal
 
 import pytest
 
 from harness import rawzk
+from harness.bench import BROKEN_LINE
 from harness.stops import CREATES, Call, Stop, stop_at, take_lock_after
 from harness.waiting import wait_for
 
@@ -47,11 +47,13 @@ def test_holder_of_a_claim_sees_the_last_holders_sizes_and_deletions(tap, new_mo
 
 @pytest.mark.watches
 @pytest.mark.settings()
-def test_holder_of_a_claim_finds_a_new_file_with_negative_timeout_0(tap, new_mount, zk):
-    zk.create("/d/other", b"x", makepath=True)
-    mount = new_mount(hosts=tap.hosts, options=["negative_timeout=0"])
-    let_the_kernel_cache(mount, "d/done")
-    assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create("/d/done", b"x"), [(mount / "d/done").exists]) == [True]
+@pytest.mark.parametrize("name", ["d/done", "e/done"])
+def test_holder_of_a_claim_finds_a_new_file(tap, new_mount, zk, name):
+    for path in "/d/other", "/e/other":
+        zk.create(path, b"x", makepath=True)
+    mount = new_mount(hosts=tap.hosts)
+    let_the_kernel_cache(mount, name)
+    assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create(f"/{name}", b"x"), [(mount / name).exists]) == [True]
 
 
 def test_watch_on_a_replaced_file_fails_once_after_a_mkdir(tap, new_mount, zk):
@@ -76,12 +78,11 @@ def test_watch_on_a_replaced_file_fails_once_after_a_mkdir(tap, new_mount, zk):
     assert add_watch() == 0
 
 
-@pytest.mark.parametrize("options, has_looked", [([], False), (["negative_timeout=0"], False), (["negative_timeout=0"], True)])
-def test_a_look_finds_a_new_file_before_its_event_has_arrived(tap, new_mount, zk, options, has_looked):
+def test_a_first_look_finds_a_new_file_before_its_event_has_arrived(tap, new_mount, zk):
     zk.create("/d/other", b"x", makepath=True)
-    mount = new_mount(hosts=tap.hosts, options=options)
+    mount = new_mount(hosts=tap.hosts)
     os.listdir(mount / "d")
-    let_the_kernel_cache(mount, "d/new" if has_looked else "d/other")
+    let_the_kernel_cache(mount, "d/other")
     tap.hold()
     zk.create("/d/new", b"x")
     look = Call((mount / "d/new").exists)
@@ -90,27 +91,42 @@ def test_a_look_finds_a_new_file_before_its_event_has_arrived(tap, new_mount, zk
     assert look.result()
 
 
-def test_by_default_the_kernel_answers_for_a_missing_name(mount):
-    (mount / "d").mkdir()
-    for _ in range(3):
-        (mount / "d/lock").mkdir()
-        (mount / "d/lock").rmdir()
+@pytest.mark.parametrize("options", [[], ["negative_timeout=0"]])
+def test_a_repeated_look_for_a_missing_name_sends_no_request(tap, new_mount, zk, options):
+    zk.create("/d/other", b"x", makepath=True)
+    mount = new_mount(hosts=tap.hosts, options=options)
     os.listdir(mount / "d")
+    let_the_kernel_cache(mount, "d/flag")
+    tap.forget()
+    assert not (mount / "d/flag").exists()
+    assert "/d/flag" not in [asked.path for asked in tap.asked]
 
-    def is_answered_without_the_daemon():
-        """The mount relists the directory some time after its own changes, and the kernel keeps a missing name only from then on."""
-        let_the_kernel_cache(mount, "d/flag")
-        mount.process.signal(signal.SIGSTOP)
-        try:
-            wait_for("the daemon is stopped", mount.process.stands_still)
-            look = Call((mount / "d/flag").exists)
-            has_waited = look.waits()
-        finally:
-            mount.process.signal(signal.SIGCONT)
-        assert not look.result()
-        return not has_waited
 
-    wait_for("the kernel answers", is_answered_without_the_daemon)
+@pytest.mark.parametrize("options, error", [([], errno.ENOENT), (["offline=error"], errno.ETIMEDOUT)])
+def test_a_look_that_loses_its_connection_believes_the_listing(bench, tap, new_mount, zk, options, error):
+    bench.expect_log(BROKEN_LINE)
+    zk.create("/d/other", b"x", makepath=True)
+    mount = new_mount(hosts=tap.hosts, options=["timeout=2", *options])
+    os.listdir(mount / "d")
+    let_the_kernel_cache(mount, "d/other")
+    tap.hold()
+    look = Call(os.stat, mount / "d/flag")
+    assert look.waits()
+    tap.cut()
+    with pytest.raises(OSError) as failure:
+        look.result()
+    tap.release()
+    tap.mend()
+    assert failure.value.errno == error
+
+
+def test_a_look_for_a_missing_name_hides_no_rename(new_mount, zk):
+    zk.create("/d/next", b"x", makepath=True)
+    here, there = new_mount("here"), new_mount("there")
+    watcher = there.watch("d", events=["moved_from", "moved_to", "create", "delete"])
+    let_the_kernel_cache(there, "d/stop", "d/ready")
+    os.rename(here / "d/next", here / "d/ready")
+    watcher.wait("d/ready", "MOVED_TO")
 
 
 def await_request(mount, op, call):

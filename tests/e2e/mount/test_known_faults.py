@@ -194,15 +194,6 @@ def test_bind_mount_has_no_events_after_a_restart_of_the_helper(bench, new_mount
         bench.run(["umount", bound])
 
 
-def test_holder_of_a_mkdir_lock_misses_a_new_file(tap, new_mount, zk):
-    zk.create("/d/other", b"x", makepath=True)
-    mount = new_mount(hosts=tap.hosts)
-    for _ in range(2):
-        assert not (mount / "d/done").exists()
-        mount.sync()
-    assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create("/d/done", b"x"), [(mount / "d/done").exists]) == [False]
-
-
 NGINX_WITH_A_CACHE = """
 daemon off; master_process off; pid nginx.pid; events {}
 http { access_log off; open_file_cache max=9; open_file_cache_valid 1h; server { listen unix:http.sock; root mnt; } }

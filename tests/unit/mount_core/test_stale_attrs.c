@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/mount_znodes.h"
 
-#include "fusefs/core/file/attr.h"
 #include "fusefs/core/notify/notify.h"
 #include "fusefs/core/read/stale_attrs.h"
 
@@ -9,13 +8,6 @@
  * create returns. */
 
 static uint64_t file_ino;
-
-static uint64_t look_up(const char *name)
-{
-    assert_int_equal(perform((struct op){ .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = name }),
-                     0);
-    return replied.entry.ino;
-}
 
 static void run_notifiers(void)
 {
@@ -191,16 +183,6 @@ static void test_many_events_take_little_memory_and_displace_no_change(void **st
     close_file(&busy);
 }
 
-static void test_negative_timeout_decides_whether_a_missing_name_is_kept(void **state)
-{
-    (void)state;
-    assert_int_equal(look_up("missing"), 0);
-    assert_true(replied.entry.entry_timeout == ATTR_FOREVER);
-    options.negative_timeout = FUSEFS_NEGATIVE_NEVER;
-    assert_int_equal(look_up("missing"), 0);
-    assert_true(replied.entry.entry_timeout == 0);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, znodes_end)
 
 int main(void)
@@ -216,7 +198,6 @@ int main(void)
         TEST(test_a_file_with_a_cached_reader_is_left_alone),
         TEST(test_an_open_file_without_cached_readers_is_invalidated),
         TEST(test_many_events_take_little_memory_and_displace_no_change),
-        TEST(test_negative_timeout_decides_whether_a_missing_name_is_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -51,24 +51,6 @@ static void assert_refused(const char *list, const char *part_of_error)
     fusefs_options_fini(&o);
 }
 
-static void test_another_negative_timeout_is_refused_even_if_sloppy(void **state)
-{
-    (void)state;
-    struct fusefs_options o;
-    struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
-    char *error = NULL;
-    fuse_opt_add_arg(&args, "zkfs");
-    fuse_opt_add_arg(&args, "-onegative_timeout=5");
-    fusefs_options_init(&o);
-    o.is_sloppy = true;
-    assert_int_equal(fusefs_options_set_hosts(&o, "h", &error), 0);
-    assert_int_not_equal(fusefs_options_parse(&o, &args, &error), 0);
-    assert_non_null(strstr(error, "one of forever|0"));
-    free(error);
-    fuse_opt_free_args(&args);
-    fusefs_options_fini(&o);
-}
-
 static void test_hosts(void **state)
 {
     (void)state;
@@ -423,7 +405,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_hosts),
-        cmocka_unit_test(test_another_negative_timeout_is_refused_even_if_sloppy),
         cmocka_unit_test(test_hosts_are_split),
         cmocka_unit_test(test_values_arrive),
         cmocka_unit_test(test_bad_values_are_named),
