@@ -126,17 +126,31 @@ bool mount_is_read_only(const char *path)
     return is_read_only;
 }
 
-/* The directory that was created last. Only this one can deny access to the mount, because no
- * directory could have been created below a directory that denies access. */
+/* The directory or lock file that was created last. Only this one can deny access to the mount,
+ * because nothing could have been created below a directory that denies access. */
 static char last_made[PATH_MAX];
+static bool is_last_made_a_file;
+
+static void note_made(const char *path, bool is_file)
+{
+    snprintf(last_made, sizeof(last_made), "%s", path);
+    is_last_made_a_file = is_file;
+}
+
+static bool is_last_made_unused(void)
+{
+    struct stat st;
+    /* A directory that the mount may not read can show as a file. */
+    return is_last_made_a_file ? stat(last_made, &st) == 0 && st.st_size == 0
+                               : files_is_unreadable(last_made);
+}
 
 int mount_undo_if_denied(const char *path, int err)
 {
     size_t len = strlen(last_made);
     if ((err == -EACCES || err == -ENOTDIR) && len > 0 && strncmp(path, last_made, len) == 0 &&
         (path[len] == '/' || path[len] == '\0')) {
-        /* A directory that the mount may not read can show as a file. */
-        if (rmdir(last_made) != 0 && errno == ENOTDIR && files_is_unreadable(last_made)) {
+        if (rmdir(last_made) != 0 && errno == ENOTDIR && is_last_made_unused()) {
             unlink(last_made);
         }
         last_made[0] = '\0';
@@ -234,7 +248,28 @@ int mount_make_directory_unless_file(const char *path)
     if (mkdir(path, 0777) != 0) {
         return errno == EEXIST ? 0 : mount_undo_if_denied(path, -errno);
     }
-    snprintf(last_made, sizeof(last_made), "%s", path);
+    note_made(path, false);
+    return 0;
+}
+
+int mount_make_lock_file(const char *path)
+{
+    char *parent = files_parent(path);
+    int err = mount_make_directory(parent);
+    ssize_t lock_dir_len = err ? 0 : getxattr(parent, "user.zk.lockDir", NULL, 0);
+    if (lock_dir_len < 0 && errno != ENODATA && errno != EACCES) {
+        err = -errno;
+    }
+    free(parent);
+    if (err || lock_dir_len != 0) {
+        return err;
+    }
+    int fd = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (fd < 0) {
+        return errno == EEXIST || errno == EISDIR ? 0 : -errno;
+    }
+    close(fd);
+    note_made(path, true);
     return 0;
 }
 
@@ -379,6 +414,8 @@ bool mount_is_permanent(int err)
     case EFBIG:
     case CTL_EDEPTH:
     case CTL_ESIZE:
+    case CTL_EPARENT:
+    case CTL_ELOCKFILE:
     case ENOLCK:
     case ENOPKG:
         return true;

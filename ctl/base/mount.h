@@ -33,9 +33,13 @@ int mount_make_directory(const char *path);
 /* Works like mount_make_directory, but never converts a file at the path itself into a directory.
  * Such a file gives -ENOTDIR. */
 int mount_make_directory_unless_file(const char *path);
-/* If `err` is a denial of access, removes the empty directory that mount_make_directory has just
- * created at or above the path. That directory got its ACL from the mount's `acl=` option, and
- * would lock out the other hosts too. Returns `err`. */
+/* Creates the parents of a missing path, and then the path as an empty file. Returns 0 without
+ * creating the file if the mount calls for a directory. It does so if `dirs=` lists the path, and if
+ * it may have `lock_dir=`, since other mounts could then keep the file's queue elsewhere. */
+int mount_make_lock_file(const char *path);
+/* If `err` is a denial of access, removes the empty directory or lock file that this process has
+ * just created at or above the path. It got its ACL from the mount's `acl=` option, and would lock
+ * out the other hosts too. Returns `err`. */
 int mount_undo_if_denied(const char *path, int err);
 /*
  * Opens a file on a mount for reading, with the additional `flags`, but only if its contents are

@@ -105,6 +105,12 @@ const char *say_reason(int err)
     case CTL_ECOUNTER:
         return "the lock is contended, and its sequence counter has stopped; remove its directory "
                "while it is free";
+    case CTL_EPARENT:
+        return "it shows as a file, but has had children; if Curator or kazoo locks it, give "
+               "--directory or add it to dirs= on all mounts, and otherwise create the file anew";
+    case CTL_ELOCKFILE:
+        return "Not a directory: it is an empty file, which others may lock as a file; remove it "
+               "while it is free, and give --directory to every zkfsctl lock of this path";
     case CTL_EDEPTH:
         return "Too many levels of symbolic links or directories: the limit is 32 levels; "
                "check for a link to a parent directory";

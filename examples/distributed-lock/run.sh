@@ -5,9 +5,8 @@
 
 mount_as host1
 mount_as host2
-mkdir "$dir/host1/locks" "$dir/host1/locks/nightly"
+mkdir "$dir/host1/locks"
 echo 0 >"$dir/host1/locks/number"
-await test -d "$dir/host2/locks/nightly"
 await test -e "$dir/host2/locks/number"
 
 echo '$ two hosts start the nightly job at the same time'

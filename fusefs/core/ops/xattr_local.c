@@ -239,6 +239,14 @@ static void get_max_data(struct request *r, const struct op *op)
     xattr_reply(r, 0, &text, op->size);
 }
 
+static void get_lock_dir(struct request *r, const struct op *op)
+{
+    const char *lock_dir = r->core->options->lock_dir;
+    struct buf text = BUF_EMPTY;
+    buf_append_str(&text, lock_dir ? lock_dir : "");
+    xattr_reply(r, 0, &text, op->size);
+}
+
 static void get_stores_modes(struct request *r, const struct op *op)
 {
     struct buf text = BUF_EMPTY;
@@ -252,6 +260,7 @@ const struct xattr_local *xattr_local_find(const char *name)
         { .name = "user.zk.check", .get = xattr_check_get },
         { .name = "user.zk.fence", .get = get_fence },
         { .name = "user.zk.lease", .get = get_lease },
+        { .name = "user.zk.lockDir", .get = get_lock_dir },
         { .name = "user.zk.maxData", .get = get_max_data },
         { .name = "user.zk.quiet", .get = get_quiet, .set = set_quiet },
         { .name = "user.zk.quietChild", .get = get_nothing, .set = set_quiet_child },

@@ -40,27 +40,6 @@ def test_lock_below_a_locked_parent_admits_a_second_holder(bench, ctl, new_mount
         assert ctl.run("lock", here / "job", "--nonblock", "--", "true").returncode == 0
 
 
-def test_flock_ignores_a_lock_whose_path_zkfsctl_has_made_a_directory(ctl, new_mount, zk):
-    for path in "/file", "/parent":
-        zk.create(path, b"")
-    zk.delete(zk.create("/parent/gone"))
-    here, there = new_mount("here"), new_mount("there")
-    for name, options, status in ("new", [], 0), ("parent", ["--directory"], 0), ("file", [], 1):
-        ctl.start("lock", here / name, *options, "--", "sh", "-c", f"echo up >{name}; exec sleep 1000")
-        ctl.await_lines(name, ["up"])
-        there.sync()
-        assert ctl.bench.run(["flock", "-n", there / name, "true"], check=False).returncode == status, name
-
-
-@pytest.mark.parametrize("options, entries", [([], 0), (["--directory"], 1)], ids=["fault", "remedy"])
-def test_lock_of_a_path_that_appears_as_a_file_has_no_entry_where_curator_looks(ctl, new_mount, zk, options, entries):
-    zk.create("/job", b"")
-    zk.delete(zk.create("/job/curators-lock-", ephemeral=True, sequence=True))
-    ctl.start("lock", new_mount() / "job", *options, "--", "sh", "-c", "echo up >held; exec sleep 1000")
-    ctl.await_lines("held", ["up"])
-    assert sum("-lock-" in name for name in zk.get_children("/job")) == entries
-
-
 def test_private_file_is_open_to_every_client_if_the_mount_has_no_acl(bench, new_mount, zk):
     new_mount(options=["posix"])
     bench.sh("umask 077; printf secret >mnt/key")

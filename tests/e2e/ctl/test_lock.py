@@ -25,7 +25,7 @@ def await_pid(ctl):
 @pytest.mark.apache_old
 def test_lock_excludes_flock_and_kazoo_and_passes_status_and_fence(bench, ctl, mount, zk):
     path = mount / "jobs/a"
-    first, second = (ctl.run("lock", path, "--", "sh", "-c", "echo $ZKFS_FENCE; exit 7") for _ in range(2))
+    first, second = (ctl.run("lock", path, "--directory", "--", "sh", "-c", "echo $ZKFS_FENCE; exit 7") for _ in range(2))
     assert first.returncode == 7 and 0 < int(first.stdout) < int(second.stdout)
     with zk.Lock("/jobs/a"):
         assert ctl.run("lock", path, "--nonblock", "--", "true").returncode == 75
@@ -37,6 +37,22 @@ def test_lock_excludes_flock_and_kazoo_and_passes_status_and_fence(bench, ctl, m
     assert bench.run(["flock", "-n", path / ".zk/lock", "true"], check=False).returncode == 1
     assert holder.terminate() == 128 + signal.SIGTERM
     assert ctl.run("lock", path, "--nonblock", "--", "true").returncode == 0
+
+
+def test_missing_path_becomes_a_file_that_excludes_flock(bench, ctl, new_mount):
+    here, there = new_mount("here"), new_mount("there")
+    assert ctl.run("lock", here / "jobs/a", "--", "flock", "-n", "-E", 7, there / "jobs/a", "true").returncode == 7
+    assert (there / "jobs/a").is_file()
+    assert bench.run(["flock", there / "jobs/a", ZKFSCTL, "lock", here / "jobs/a", "--nonblock", "--", "true"], check=False).returncode == 75
+
+
+def test_missing_path_becomes_a_directory_if_the_command_or_the_mount_calls_for_one(ctl, new_mount):
+    mount = new_mount(options=["dirs=/listed"])
+    for name, suffix, *options in ("a", "/"), ("b", "/.zk/lock"), ("c", "", "--directory"), ("d", "", "--name=me"), ("listed", ""):
+        assert ctl.run("lock", f"{mount / name}{suffix}", *options, "--", "test", "-d", mount / name).returncode == 0, name
+    for name, option in ("own", "lock_dir=/queues"), ("app", "layout=dubbo"):
+        other = new_mount(name, options=[option])
+        assert ctl.run("lock", other / name, "--", ZKFSCTL, "lock", mount / name, "--nonblock", "--", "true").returncode == 75, name
 
 
 @pytest.mark.own_server(digest__enabled="false")
@@ -69,7 +85,7 @@ def test_what_the_command_leaves_behind_is_ended(ctl, mount):
 
 
 def test_what_the_command_leaves_behind_finishes_under_the_lock(ctl, mount):
-    late = f"while kill -0 $$; do sleep 0.01; done 2>/dev/null; flock -n {mount / 'l/.zk/lock'} true; echo $? >late"
+    late = f"while kill -0 $$; do sleep 0.01; done 2>/dev/null; flock -n {mount / 'l'} true; echo $? >late"
     done = ctl.run("lock", mount / "l", "--", "sh", "-c", f"({late}) & exit 3")
     assert (done.returncode, done.stderr, ctl.lines("late")) == (3, "", ["1"])
 
@@ -84,7 +100,7 @@ def test_group_has_ended_before_the_next_holder_runs(bench, ctl, new_mount, tap,
     await_pid(ctl)
     holder.killed_by_test = True
     successor = ctl.start("lock", there / "l", "--", *LOOKS)
-    wait_for("it waits", lambda: sum("__lock__" in name for name in zk.get_children("/l")) == 2)
+    wait_for("it waits", lambda: sum("__lock__" in name for name in zk.get_children("/.zklock.l")) == 2)
     {
         "partition": tap.hold,
         "frozen daemon": lambda: here.process.signal(signal.SIGSTOP),

@@ -57,7 +57,7 @@ def test_timeout_ends_the_wait_for_a_silent_server(ctl, new_mount, tap):
         waiters = [
             (ctl.start(verb, mount / name, *VERBS[verb], "--timeout", 0.2, "--", "true"), status)
             for verb, status in (("lock", 69), ("barrier", 75))
-            for name in (verb, f"{verb}/unknown/path")
+            for name in (verb, f"unknown-{verb}/path")
         ]
         for waiter, status in waiters:
             assert waiter.wait() == status and "no answer in time" in waiter.log() and "is locked" not in waiter.log()

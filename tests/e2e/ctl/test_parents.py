@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """zkfsctl on parent znodes that show as files, as Curator and kazoo leave them."""
+import contextlib
 import fcntl
 import os
 
 import pytest
 
 from harness.ctl import await_log
+from harness.curator import Curator, compile_curator
 from harness.waiting import wait_for
 
 ADDRESS = b"192.0.2.1"
@@ -36,8 +38,11 @@ def test_other_files_are_refused_with_advice(ctl, new_mount, zk):
     make_idle_parent(zk, "/data", ADDRESS)
     mount = new_mount()
     refused = [ctl.run("lock", mount / "data", "--directory", "--", "echo", "ran")]
-    for path in "conf", "flag", "flag/below":
+    lock_file = ctl.run("lock", mount / "flag", "--directory", "--", "echo", "ran")
+    assert (lock_file.returncode, lock_file.stdout) == (69, "") and "remove it while it is free" in lock_file.stderr
+    for path in "conf", "flag/below":
         refused.append(ctl.run("lock", mount / path, "--directory", "--", "echo", "ran"))
+    for path in "conf", "flag", "flag/below":
         refused.append(ctl.run("register", mount / path, "me", "--", "echo", "ran"))
     for done in refused:
         assert (done.returncode, done.stdout) == (69, "") and "dirs=" in done.stderr
@@ -117,14 +122,54 @@ def test_locked_parent_stays_a_file(ctl, new_mount, zk):
     assert waiter.wait() == 0
 
 
-def test_lock_of_a_file_warns_if_a_directory_may_be_meant(ctl, new_mount, zk):
-    make_idle_parent(zk, "/idle")
-    zk.create("/plain", b"")
-    mount = new_mount()
-    for name, suffix, warns in ("idle", "", True), ("plain", "/", True), ("plain", "/.zk/lock", True), ("plain", "", False):
+def test_plain_lock_refuses_only_what_is_evidently_an_idle_lock(ctl, new_mount, zk):
+    for name, data in ("empty", b""), ("v4", ADDRESS), ("v6", b"2001:db8:0:0:0:0:0:1"), ("day", b"20270101\n"):
+        make_idle_parent(zk, f"/{name}", data)
+    mount = new_mount(options=["posix"])
+    assert ctl.run("lock", mount / "own", "--", "chmod", "775", mount / "own").returncode == 0
+    for name, suffix, status in ("empty", "", 69), ("empty", "/", 69), ("v4", "", 69), ("v6", "", 69), ("day", "", 7), ("own", "/.zk/lock", 7):
         done = ctl.run("lock", f"{mount / name}{suffix}", "--", "flock", "-n", "-E", 7, mount / name, "true")
-        assert (done.returncode, "give --directory" in done.stderr) == (7, warns)
+        assert (done.returncode, "give --directory" in done.stderr) == (status, status == 69), name
         assert (mount / name).is_file()
+
+
+def test_plain_lock_fails_if_kazoo_arrives_during_its_job(ctl, mount, zk):
+    holder = ctl.start("lock", mount / "job", "--", "sh", "-c", "echo up >log; until [ -e go ]; do sleep 0.02; done")
+    ctl.await_lines("log", ["up"])
+    theirs = zk.Lock("/job")
+    assert theirs.acquire(blocking=False)
+    theirs.release()
+    ctl.bench.path("go").touch()
+    assert holder.wait() == 76
+
+
+@pytest.mark.parametrize("client", ["kazoo", pytest.param("Curator", marks=pytest.mark.interop)])
+def test_real_client_excludes_a_directory_lock_and_fails_a_plain_one(bench, ctl, server, scratch, new_mount, zk, client):
+    """Each mount is new, because a mount that has seen a child keeps showing a directory."""
+
+    def lock(mount, *options):
+        return ctl.run("lock", mount / "locks/job", *options, "--nonblock", "--", "echo", "ran")
+
+    with contextlib.ExitStack() as stack:
+        if client == "kazoo":
+            theirs = zk.Lock("/locks/job")
+            take, release = lambda: theirs.acquire(blocking=False), theirs.release
+        else:
+            curator = stack.enter_context(contextlib.closing(Curator(bench, compile_curator(scratch), server.hosts)))
+            take, release = lambda: curator("mutex", "try", "/locks/job") == "true", lambda: curator("mutex", "release", "/locks/job")
+        assert take()
+        busy = new_mount("busy")
+        assert (lock(busy, "--directory").returncode, lock(busy).returncode) == (75, 75)
+        release()
+        idle = new_mount("idle")
+        plain = lock(idle)
+        assert (plain.returncode, plain.stdout) == (69, "") and "give --directory" in plain.stderr
+        holder = ctl.start("lock", idle / "locks/job", "--directory", "--", "sh", "-c", "echo up >log; exec sleep 1000")
+        ctl.await_lines("log", ["up"])
+        assert not take()
+        holder.terminate()
+        assert take()
+        release()
 
 
 def test_follower_accepts_instances_after_a_placeholder(ctl, new_mount, zk):

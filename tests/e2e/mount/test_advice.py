@@ -56,15 +56,6 @@ def test_open_acl_is_named_only_at_a_terminal(bench, server):
     assert at_terminal(bench, command("ro")) == at_terminal(bench, command("acl=world:anyone:cdrwa")) == ""
 
 
-def test_lock_says_at_a_terminal_that_it_has_created_a_directory(bench, mount):
-    def lock(name, *options):
-        return [ZKFSCTL, "lock", mount / name, *options, "--", "true"]
-
-    assert f"let such scripts lock {mount / 'new'}/.zk/lock" in at_terminal(bench, lock("new"))
-    assert at_terminal(bench, lock("new")) == at_terminal(bench, lock("meant", "--directory")) == ""
-    assert bench.run(lock("by-cron")).stderr == ""
-
-
 @pytest.mark.slow
 def test_new_subject_of_the_certificate_is_logged(bench, new_server, authority):
     bench.expect_log("subject of the client certificate has changed", BROKEN_LINE)

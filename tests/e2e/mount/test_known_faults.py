@@ -81,13 +81,6 @@ def test_release_of_a_lock_overtakes_a_repeated_save(new_mount, tap, zk):
     assert (seen[0], zk.get("/f")[0]) == (b"other;", b"other;ours;")
 
 
-def test_flock_of_a_directory_excludes_no_other_host(bench, new_mount, zk):
-    zk.create("/d", None)
-    here, there = new_mount("here"), new_mount("there")
-    for path, status in ("d", 0), ("d/.zk/lock", 1):
-        assert bench.run(["flock", here / path, "flock", "-n", there / path, "true"], check=False).returncode == status
-
-
 def test_empty_wait_ends_while_the_server_is_silent(new_mount, tap, zk):
     mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "empty_wait=3"])
     watcher = mount.watch("", events=["create", "close_write"])

@@ -80,3 +80,10 @@ def test_sendfile_of_an_affected_kernel_continues_in_a_new_version(bench, new_mo
             offset += count
     rest = b"b" * 11808 if sends_pages(here) and not options else b"a" * 31808
     assert bench.path("sent").read_bytes() == b"a" * 8192 + rest
+
+
+def test_flock_of_a_directory_excludes_no_other_host(bench, new_mount, zk):
+    zk.create("/d", None)
+    here, there = new_mount("here"), new_mount("there")
+    for path, status in ("d", 0), ("d/.zk/lock", 1):
+        assert bench.run(["flock", here / path, "flock", "-n", there / path, "true"], check=False).returncode == status
