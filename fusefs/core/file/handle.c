@@ -90,7 +90,6 @@ struct handle *handle_new(struct core *core, struct inode *inode, struct inode *
     handle_drop_draft(h);
     h->reader.seen = node->stat.mzxid;
     list_init(&h->commit.waiters);
-    list_init(&h->commit.followers);
     list_init(&h->writeback.link);
     open_files_ref(inode);
     if (!inode_is_open(inode)) {

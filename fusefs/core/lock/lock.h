@@ -62,7 +62,6 @@ struct lock {
     char identity[LOCK_IDENTITY_BYTES];
     char *queue;               /* owned; path of the znode whose children are the entries */
     enum lock_action deferred; /* a request that waits for unstored bytes, see lock_send.c */
-    unsigned release_waits;    /* how many of the two waits in lock_send.c still delay a release */
     bool has_made_lock_dir;
     int lock_dir_answers;    /* to those creates, one for each name of the path */
     int lock_dir_depth;      /* of the last that has succeeded; 0: none */
@@ -104,9 +103,9 @@ void lock_query(struct request *r, const struct lock_spec *spec);
 /* Returns the lock that the owner holds of the handle's file, and has been told of; NULL: none. */
 struct lock *lock_find_held(const struct lock_spec *spec);
 
-/* Ends the fcntl lock of a process that has closed a descriptor of the file. If that close has
- * begun a save, the release is sent after the save's setData. */
-void lock_drop_owner(struct handle *h, uint64_t owner);
+/* Handles a close that stores the file. Stores the handle's changes, then releases the closing
+ * process's fcntl lock if it has one, and then answers the request. */
+void lock_close(struct request *r, struct handle *h, uint64_t owner);
 
 /* Ends what was locked through a handle whose last descriptor is closed. */
 void lock_drop_handle(const struct handle *h);

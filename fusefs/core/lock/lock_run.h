@@ -46,10 +46,6 @@ void lock_send(struct lock *l, enum lock_action request, const char *name);
 /* Feeds the result of LOCK_ACTION_COMMIT to the lock's state machine. */
 void lock_on_committed(void *lock, int rc);
 
-/* Delays the lock's release until the save that a close has begun through h is sent. Does nothing
- * if there is no such save, or if its setData has been sent already. */
-void lock_send_follow_save(struct lock *l, struct handle *h);
-
 /* Deletes a duplicate queue entry that was left by a create that was sent twice. */
 void lock_send_delete_extra(struct lock *l, const char *name);
 

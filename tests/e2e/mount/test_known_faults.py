@@ -61,26 +61,6 @@ def test_late_truncation_erases_a_write_of_another_host(bench, new_mount, tap, z
     assert zk.get("/f")[0] == b""
 
 
-def test_release_of_a_lock_overtakes_a_repeated_save(new_mount, tap, zk):
-    """A writer without the lock makes the first save fail, and the mount has sent the release before it repeats the save."""
-    zk.create("/f", b"")
-    mount = new_mount(hosts=tap.hosts, options=PATIENT)
-    seen = []
-
-    def on_request(asked):
-        if asked.op == rawzk.SET_DATA and zk.exists("/f").version == 0:
-            zk.set("/f", b"other;")
-        elif asked.op == rawzk.MULTI:
-            seen.append(zk.get("/f")[0])
-
-    with open(mount / "f", "ab", buffering=0) as file:
-        fcntl.lockf(file, fcntl.LOCK_EX)
-        file.write(b"ours;")
-        tap.on_request = on_request
-    mount.sync()
-    assert (seen[0], zk.get("/f")[0]) == (b"other;", b"other;ours;")
-
-
 def test_empty_wait_ends_while_the_server_is_silent(new_mount, tap, zk):
     mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "empty_wait=3"])
     watcher = mount.watch("", events=["create", "close_write"])
