@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lock's holder empties its file by name, and then writes through the locked descriptor."""
+"""A lock's holder writes through the locked descriptor after its file has been emptied, touched or rewritten."""
 import errno
 import fcntl
 import os
@@ -67,21 +67,43 @@ def test_write_follows_a_truncation_by_this_host(locked, zk, takeover):
     assert zk.get("/f")[0] == b"new\n"
 
 
-@pytest.mark.parametrize("case", ["other host", "other host, then a touch", "holder has read"])
-def test_other_truncations_remain_conflicts(bench, locked, zk, case):
-    bench.expect_log(DROPPED_SAVE)
+def test_write_after_a_read_follows_a_truncation_by_this_host(locked, zk):
+    """As on a local disk, the write leaves a hole."""
     mount, file = locked()
-    if case == "holder has read":
-        assert os.pread(file.fileno(), 100, 0) == OLD
-        os.truncate(mount / "f", 0)
-    else:
-        zk.set("/f", b"")
-        mount.sync()
-    if case == "other host, then a touch":
-        os.utime(mount / "f")
+    assert file.read(2) == OLD[:2]
+    os.truncate(mount / "f", 0)
     file.write(b"new\n")
-    fails_with(errno.ESTALE, file.close)
-    assert zk.get("/f")[0] == b""
+    file.close()
+    assert zk.get("/f")[0] == b"\0\0new\n"
+
+
+@pytest.mark.parametrize("is_written", [False, True], ids=["before the write", "before the close"])
+def test_touch_by_another_host_loses_no_write(locked, zk, is_written):
+    mount, file = locked()
+    file.write(b"A" * is_written)
+    zk.set("/f", OLD)
+    mount.sync()
+    file.write(b"A" * (not is_written))
+    file.close()
+    assert zk.get("/f")[0] == b"A" + OLD[1:]
+
+
+@pytest.mark.parametrize("case", ["emptied elsewhere", "emptied elsewhere, then touched", "rewritten elsewhere", "rewritten here"])
+def test_write_fails_after_any_other_change_until_the_file_is_read_again(locked, zk, case):
+    mount, file = locked()
+    value = b"other\n" * case.startswith("rewritten")
+    if case.endswith(" here"):
+        mount.write("f", value)
+    else:
+        zk.set("/f", value)
+    mount.sync()
+    if case.endswith("touched"):
+        os.utime(mount / "f")
+    fails_with(errno.ESTALE, file.write, b"new\n")
+    assert zk.get("/f")[0] == value == file.read()
+    file.write(b"new\n")
+    file.close()
+    assert zk.get("/f")[0] == value + b"new\n"
 
 
 @pytest.mark.parametrize("event", ["nothing", "outage", "takeover"])
