@@ -107,7 +107,6 @@ void draft_consume(struct draft *draft, size_t len)
 
 void draft_on_unknown(struct draft *draft, size_t at, size_t len)
 {
-    zk_assert(draft->base == DRAFT_APPENDS);
     zk_assert(len <= draft->len);
     struct draft_doubt *doubt = &draft->doubt;
     if (doubt->len == 0 || doubt->at != at) {
@@ -126,29 +125,35 @@ static bool is_stored(const struct draft *draft, size_t len, const struct value 
 
 void draft_resolve(struct draft *draft, const struct value *stored)
 {
-    zk_assert(draft->base == DRAFT_APPENDS);
     size_t len = draft->doubt.len;
     if (!is_stored(draft, len, stored)) {
         len = draft->doubt.first_len;
     }
     if (is_stored(draft, len, stored)) {
+        draft->base = DRAFT_APPENDS;
         draft_consume(draft, len);
         draft->is_dirty = draft->len > 0;
     }
 }
 
-struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored)
+struct value *draft_value_after(const struct draft *draft, size_t len, const struct value *stored,
+                                size_t kept)
 {
     zk_assert(len <= draft->len);
-    const struct value *kept = draft->base == DRAFT_APPENDS ? stored : NULL;
-    struct value *value = value_alloc(kept ? kept->len + len : len);
-    if (value && kept) {
-        memcpy(value->bytes, kept->bytes, kept->len);
+    struct value *value = value_alloc(kept + len);
+    if (value && kept > 0) {
+        memcpy(value->bytes, stored->bytes + stored->len - kept, kept);
     }
     if (value) {
-        memcpy(value->bytes + value->len - len, draft_bytes(draft), len);
+        memcpy(value->bytes + kept, draft_bytes(draft), len);
     }
     return value;
+}
+
+struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored)
+{
+    size_t kept = draft->base == DRAFT_APPENDS && stored ? stored->len : 0;
+    return draft_value_after(draft, len, stored, kept);
 }
 
 size_t draft_lines_len(const struct draft *draft)

@@ -7,8 +7,8 @@
  * in ZooKeeper. Each open file has its own draft (handle_write.h), except that all handles of an
  * in-memory file share one draft (memfile.h).
  *
- * A zeroed struct is an empty draft. Only draft_reserve and draft_value allocate memory. This
- * module does no I/O.
+ * A zeroed struct is an empty draft. Only draft_reserve and the draft_value functions allocate
+ * memory. This module does no I/O.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -81,8 +81,9 @@ void draft_on_refused(struct draft *draft);
 void draft_on_unknown(struct draft *draft, size_t at, size_t len);
 
 /* Tries to resolve an earlier append whose outcome is unknown. If the znode's value, `stored`,
- * contains the appended bytes, they are removed from the draft (write buffer). If it does not, the
- * outcome remains unknown, because `stored` may be older than the append. */
+ * contains the appended bytes, they are removed from the draft (write buffer), whose rest is then
+ * an append. If it does not, the outcome remains unknown, because `stored` may be older than the
+ * append. */
 void draft_resolve(struct draft *draft, const struct value *stored);
 
 /* Removes the first len bytes from the draft (write buffer), after they have been appended to the
@@ -93,6 +94,9 @@ void draft_consume(struct draft *draft, size_t len);
  * memory runs out. If the draft holds appended bytes, the bytes of `stored` are placed before them.
  * `stored` may be NULL. */
 struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
+/* Works like draft_value, but places the last `kept` bytes of `stored` before those of any draft. */
+struct value *draft_value_after(const struct draft *draft, size_t len, const struct value *stored,
+                                size_t kept);
 
 /* Returns the length of the draft (write buffer) up to and including its last newline. Returns 0 if
  * it has no newline, or if a write to it has failed. */

@@ -143,6 +143,18 @@ bool deferred_op_query_value(struct request *r, const struct op *op, struct inod
     return query_node(r, op, node, fetch_value, rc);
 }
 
+/* The sync that precedes the getACL also holds the getData back. */
+static void fetch_latest(struct core *core, struct inode *node, done_fn done, void *arg)
+{
+    fetch_synced_perms(core, node, NULL, NULL);
+    fetch_value(core, node, done, arg);
+}
+
+bool deferred_op_query_latest(struct request *r, const struct op *op, struct inode *node, int *rc)
+{
+    return query_node(r, op, node, fetch_latest, rc);
+}
+
 bool deferred_op_query_names(struct request *r, const struct op *op, struct inode *node, int *rc)
 {
     return query_node(r, op, node, fetch_node, rc);

@@ -404,6 +404,7 @@ void format_file(struct record *r, struct handle *h)
         FIELD(h->opener.is_output);
         FIELD(h->opener.offset);
         format_check(r, &h->writer);
+        FIELD(h->writer.has_base);
     }
 }
 

@@ -45,22 +45,6 @@ def test_second_save_with_a_backup_replaces_a_znode_of_solr(bench, new_mount, zk
     assert zk.exists("/security.json").czxid != czxid
 
 
-def test_late_truncation_erases_a_write_of_another_host(bench, new_mount, tap, zk):
-    zk.create("/f", b"old")
-    mount = new_mount(hosts=tap.hosts, options=PATIENT)
-    tap.on_request = lambda asked: asked == (rawzk.SET_DATA, "/f") and tap.hold(replies=False)
-    shell = bench.spawn(["bash", "-c", "exec 9<>f; flock 9; : >f; kill -STOP $$"], "shell", cwd=mount.path)
-    wait_for("the truncation has returned", shell.stands_still)
-    zk.set("/f", b"later", version=0)
-    wait_for("the truncation is sent", lambda: (rawzk.SET_DATA, "/f") in tap.asked)
-    tap.on_request = lambda asked: None
-    tap.release()
-    shell.signal(signal.SIGCONT)
-    assert shell.wait() == 0
-    mount.sync()
-    assert zk.get("/f")[0] == b""
-
-
 def test_empty_wait_ends_while_the_server_is_silent(new_mount, tap, zk):
     mount = new_mount(hosts=tap.hosts, options=[*PATIENT, "empty_wait=3"])
     watcher = mount.watch("", events=["create", "close_write"])

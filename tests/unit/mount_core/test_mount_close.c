@@ -154,6 +154,7 @@ static void test_a_close_that_may_be_the_last_checks_the_acl(void **state)
     query_results[PROC_QUERY_HAS_WRITER] = PROC_QUERY_UNKNOWN;
     call_on(OP_FLUSH, file, fi, NULL);
     answer("acl /f", &(struct zkc_result){ .stat = &old, .acl = &ZOO_READ_ACL_UNSAFE });
+    answer_data("data /f", &old, "old");
     assert_int_equal(reply, EACCES);
     call_on(OP_RELEASE, file, fi, NULL);
 }
