@@ -49,7 +49,7 @@ rm -r %{buildroot}/etc
 
 %pre
 getent group zkserver >/dev/null || groupadd --system zkserver
-# Uninstalling a tarball removes the empty /etc/zkserver of a server that uses Apache's zoo.cfg. With that directory in place, the
+# Uninstalling a tarball can remove the empty /etc/zkserver of a server that uses Apache's zoo.cfg. With that directory in place, the
 # package writes no default file, which would hide Apache's.
 if [ "$1" = 1 ] && getent passwd zkserver >/dev/null && [ -e /etc/zookeeper/conf/zoo.cfg ] && [ ! -e /var/lib/zkserver/version-2 ]; then
     [ -e /etc/zkserver ] || install -d -m 775 -g zkserver /etc/zkserver

@@ -120,6 +120,17 @@ def test_install_does_not_hide_the_configuration_of_a_replaced_apache_server(ben
 
 
 @INSTALLS
+def test_reinstallation_does_not_hide_apaches_configuration(bench):
+    root, tree = bench.path("root"), stage(bench, bench.path("tree"))
+    bench.run([tree / "install"], env={"DESTDIR": str(root)})
+    (root / "etc/zookeeper/conf").mkdir(parents=True)
+    (root / "etc/zkserver/zoo.cfg").rename(root / "etc/zookeeper/conf/zoo.cfg")
+    for arguments in ["--uninstall"], []:
+        bench.run([tree / "install", *arguments], env={"DESTDIR": str(root)})
+    assert not (root / "etc/zkserver/zoo.cfg").exists()
+
+
+@INSTALLS
 @pytest.mark.parametrize("unpacked_in", ["usr/local", "opt"])
 def test_install_takes_only_its_own_files(bench, unpacked_in):
     root = bench.path("root")
