@@ -39,9 +39,8 @@ enum {
     ZAB_WANTS_NEWS = 2, /* that file has been changed since the present members came into force */
     ZAB_HAS_NO_ID =
         4, /* its history has no database id; a long at the end is the one that it would get, or 0 */
-    ZAB_IS_UNUSED = 8, /* its history has never had a user's znode */
-    /* The learner has heard in an election that no voter but this leader has a database. */
-    ZAB_OTHERS_ARE_EMPTY = 16,
+    ZAB_IS_UNUSED = 8,    /* its history has never had a user's znode */
+    ZAB_IS_IN_DOUBT = 32, /* it may lack txns that it has acked (D9); the bit 16 is reserved */
 };
 
 /* Ids of a client that a REQUEST may carry. */

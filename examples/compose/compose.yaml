@@ -14,7 +14,6 @@ x-server: &server
 x-settings: &settings
   ZOO_SERVERS: server.1=zk1:2888:3888;2181 server.2=zk2:2888:3888;2181 server.3=zk3:2888:3888;2181
   ZOO_AUTOPURGE_PURGEINTERVAL: 1
-  ZOO_CFG_EXTRA: strictMembership=true
 
 services:
   zk1:

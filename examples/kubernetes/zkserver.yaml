@@ -75,7 +75,7 @@ spec:
                 server.3=zk-2.zk-members:2888:3888
             # A sole member is an ensemble too, so that others can join it.
             - {name: ZOO_STANDALONE_ENABLED, value: "false"}
-            - {name: ZOO_CFG_EXTRA, value: "clientPort=2181 strictMembership=true"}
+            - {name: ZOO_CFG_EXTRA, value: "clientPort=2181"}
             # Snapshots and log on one disk.
             - {name: ZOO_DATA_LOG_DIR, value: /data}
             # The image, like Apache's, does not purge by default.

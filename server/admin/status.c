@@ -249,7 +249,8 @@ json_t *znode_to_json(const struct question *q)
     } else if (v->err == ZK_SESSION_CLOSED_REQUIRES_AUTH) {
         put(out, "error",
             json_string(
-                "this server requires a login; this page can only log in by the scheme digest"));
+                "this server requires a login; this page can only log in by the scheme digest. If "
+                "clients need a certificate, log in as the super user or an editor"));
     } else if (v->err != ZK_OK) {
         put(out, "error", json_string(v->err == ZK_NO_AUTH ? "no permission" : "no such znode"));
     } else if (v->search) {

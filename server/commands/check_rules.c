@@ -12,18 +12,15 @@ enum { EXPIRY_NOTICE_S = 30 * 24 * 3600 };
 
 /* Scripts use these names, so they must never change. */
 const char *const check_names[CHECK_COUNT] = {
-    [CHECK_SERVES_ALONE] = "serves-alone",
     [CHECK_MISTYPED_MEMBER] = "mistyped-member",
     [CHECK_VOLATILE] = "volatile",
     [CHECK_ACLS_OFF] = "acls-off",
-    [CHECK_LOOSE_MEMBERSHIP] = "loose-membership",
     [CHECK_REJECTED_CERTIFICATE] = "rejected-certificate",
     [CHECK_FOREIGN_ADDRESS] = "foreign-address",
     [CHECK_LOOPBACK_NAME] = "loopback-name",
     [CHECK_UNRESOLVED_MEMBER] = "unresolved-member",
     [CHECK_TWO_VOTERS] = "two-voters",
     [CHECK_TEMPORARY_DIRECTORY] = "temporary-directory",
-    [CHECK_EMPTY_START] = "empty-start",
     [CHECK_READABLE_DATA] = "readable-data",
     [CHECK_READABLE_SECRET] = "readable-secret",
     [CHECK_OPEN_ROOT] = "open-root",
@@ -32,6 +29,9 @@ const char *const check_names[CHECK_COUNT] = {
     [CHECK_EXPIRING_CERTIFICATE] = "expiring-certificate",
     [CHECK_LOCAL_CLIENTS_ONLY] = "local-clients-only",
     [CHECK_CONFIG_WARNING] = "config-warning",
+    [CHECK_SERVES_ALONE] = "serves-alone",
+    [CHECK_LOOSE_MEMBERSHIP] = "loose-membership",
+    [CHECK_EMPTY_START] = "empty-start",
 };
 
 /* ---- members --------------------------------------------------------------------------------- */
@@ -86,18 +86,6 @@ static void judge_own_address(const struct check_facts *facts, struct findings *
                       "this host cannot listen on %s, so myid is wrong, unless the server runs on "
                       "another host or in another network namespace",
                       host);
-    }
-}
-
-static void judge_empty_start(const struct check_facts *facts, struct findings *f)
-{
-    if (facts->cfg->db_autocreate && !facts->self->is_observer &&
-        facts->cfg->members->voter_count > 1) {
-        findings_add_strict(f, CHECK_EMPTY_START,
-                            "once every member has joined the ensemble, add db.autocreate=false; "
-                            "no restart is needed",
-                            "if this member loses its disk, it votes with an empty database, and "
-                            "the ensemble can lose acknowledged writes");
     }
 }
 
@@ -425,7 +413,6 @@ void check_rules_apply(const struct check_facts *facts, struct findings *f)
     if (facts->self && facts->cfg->members->server_count > 1) {
         judge_own_address(facts, f);
         judge_member_certificate(facts, f);
-        judge_empty_start(facts, f);
         judge_client_address(facts, f);
         judge_quorum_encryption(facts, f);
     }

@@ -10,7 +10,6 @@
 
 #include "common/number.h"
 #include "common/owner.h"
-#include "common/shell_quote.h"
 #include "common/xalloc.h"
 #include "server/store/number_file.h"
 #include "server/commands/data_dirs.h"
@@ -161,26 +160,6 @@ static int write_join_marker(const char *log_dir)
     return err;
 }
 
-/* The command cannot know whether the ensemble is new, so the warning gives both cases. A script
- * that sets up a new ensemble is right, and must not find the warning on standard error. */
-static void warn_of_empty_vote(const struct config *cfg)
-{
-    int64_t sid;
-    bool is_observer = number_file_read(&fsops_posix, cfg->data_dir, "myid", &sid) == 0 &&
-                       !quorum_config_is_voter(cfg->members, sid);
-    if (cfg->members->voter_count < 2 || is_observer || !isatty(STDERR_FILENO)) {
-        return;
-    }
-    char *path = shell_quote(cfg->path);
-    fflush(stdout);
-    fprintf(stderr,
-            "warning: this server will vote although it is empty. That is right if the ensemble "
-            "is new, or if most members have lost their data. Otherwise acknowledged writes can "
-            "be lost, so run `zkserver initialize --force --join %s` before you start it\n",
-            path);
-    free(path);
-}
-
 static bool initialize(const struct config *cfg, const struct options *options)
 {
     struct data_dirs dirs;
@@ -208,9 +187,6 @@ static bool initialize(const struct config *cfg, const struct options *options)
     if (ok && err == 0) {
         err = options->joins ? write_join_marker(cfg->log_dir)
                              : write_marker(cfg->log_dir, "initialize");
-    }
-    if (ok && err == 0 && !options->joins) {
-        warn_of_empty_vote(cfg);
     }
     if (err != 0) {
         fprintf(stderr, "cannot initialize %s: %s\n", cfg->data_dir, strerror(-err));

@@ -56,6 +56,12 @@ static bool has_handler(const void *arg, int64_t sid)
     return false;
 }
 
+bool leader_has_follower(const struct zab *z, int64_t sid, handler_fn *is_in, const void *arg)
+{
+    const struct handler_filter f = { z, is_in, arg };
+    return has_handler(&f, sid);
+}
+
 bool leader_has_quorum_of(const struct zab *z, const struct quorum_config *c, handler_fn *is_in,
                           const void *arg)
 {
@@ -253,6 +259,12 @@ void leader_on_tick(struct zab *z)
         l->skip_from_ms = 0;
         leader_advance(z);
     }
+    if (l->tell_wait_ms != 0 && z->now_ms >= l->tell_wait_ms) {
+        l->tell_wait_ms = 0;
+        if (leader_find_wait(z).absent_sid >= 0) {
+            zab_add(z, ZAB_DO_TELL_WAIT);
+        }
+    }
     if (l->phase == LEADER_RETIRING) {
         if (z->now_ms >= l->deadline_ms) {
             leader_leave(z);
@@ -278,7 +290,6 @@ void leader_on_tick(struct zab *z)
     if (z->now_ms >= l->next_review_ms) {
         l->next_review_ms = z->now_ms + z->config.tick_time_ms / 2;
         zab_sole_invite(z);
-        zab_divergence_ask_again(z);
         leader_heed_wishes(z);
     }
 }
@@ -293,6 +304,8 @@ int64_t leader_deadline_ms(const struct zab *z)
         l->phase == LEADER_SYNC || l->phase == LEADER_BROADCAST ? l->next_ping_ms : INT64_MAX;
     int64_t end_ms = l->phase == LEADER_BROADCAST ? l->next_review_ms : l->deadline_ms;
     int64_t skip_ms = l->skip_from_ms != 0 ? l->skip_from_ms : INT64_MAX;
+    int64_t tell_ms = l->tell_wait_ms != 0 ? l->tell_wait_ms : INT64_MAX;
+    end_ms = earlier(end_ms, tell_ms);
     return earlier(earlier(l->next_silence_ms, skip_ms), earlier(ping_ms, end_ms));
 }
 

@@ -230,20 +230,6 @@ void leader_heed_wishes(struct zab *z)
     }
 }
 
-void leader_renew_members(struct zab *z, int64_t epoch)
-{
-    struct leader *l = &z->leader;
-    if (l->phase != LEADER_BROADCAST || ensemble_is_pending(&z->ensemble) ||
-        !handover_can_roll(z)) {
-        return;
-    }
-    quorum_config_unref(l->next);
-    l->next = quorum_config_ref(z->ensemble.active);
-    l->old_epoch = l->epoch;
-    l->late_epoch = epoch;
-    handover_roll(z);
-}
-
 /* Who joins with a configuration of its own, which may be a part of the truth, has version 0: what is
  * established must be later. */
 static void see_with_epoch(struct zab *z, const struct quorum_config *members)

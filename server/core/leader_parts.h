@@ -7,6 +7,7 @@
  *
  *      leader.c            the links, time, the role from its begin to its end
  *      leader_join.c       a learner's way in: discovery, synchronisation, activation (ZAB-3 to -7)
+ *      leader_doubt.c      which quorums may begin an epoch, if members may have lost txns (D9)
  *      leader_config.c     a configuration that changes: two quorums, activation, who leads on (ZAB-15)
  *      leader_broadcast.c  proposals, acks, commits; pings, syncs; what learners ask (ZAB-8 to -10)
  */
@@ -25,14 +26,25 @@ void leader_expect_packet(struct zab *z, struct handler *h, int64_t silence_max_
 void leader_send(struct zab *z, int64_t link, int32_t type, int64_t zxid, struct slice data);
 /* Says whether a learner is one of those that are counted. */
 typedef bool handler_fn(const struct handler *h, const void *arg);
+/* Whether sid is this server, or a follower of whom is_in says yes. */
+bool leader_has_follower(const struct zab *z, int64_t sid, handler_fn *is_in, const void *arg);
 /* Whether this server and the learners of whom is_in says yes make a quorum, as ensemble_has_quorum counts. */
 bool leader_has_quorum(const struct zab *z, handler_fn *is_in, const void *arg);
 /* Whether they make one of c. */
 bool leader_has_quorum_of(const struct zab *z, const struct quorum_config *c, handler_fn *is_in,
                           const void *arg);
 
+/* ---- leader_doubt.c ---- */
+
+/* Returns the lowest voter with a weight that is not among those of whom is_in says yes, or -1. */
+int64_t leader_find_absent(const struct zab *z, handler_fn *is_in);
+/* Whether those of whom is_in says yes make a quorum that has every acknowledged txn. */
+bool leader_has_safe_quorum(const struct zab *z, handler_fn *is_in);
+
 /* ---- leader_join.c ---- */
 
+/* Whether the learner has sent FOLLOWERINFO or OBSERVERINFO. A handler_fn. */
+bool leader_has_said_epoch(const struct handler *h, const void *arg);
 /* Takes in FOLLOWERINFO or OBSERVERINFO: who the learner is, and which epoch he has accepted. */
 void leader_on_info(struct zab *z, struct handler *h, const struct quorum_packet *packet);
 /* Takes in ACKEPOCH: the learner has accepted our epoch, and says how far his history goes. */

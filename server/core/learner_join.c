@@ -36,7 +36,7 @@ void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
         zab_look(z, "the leader's epoch is older than one accepted before");
         return;
     }
-    if (!zab_admit_leader(z, packet->data) || !zab_divergence_admit_leader(z, packet->data)) {
+    if (!zab_admit_leader(z, packet->data)) {
         return;
     }
     if (epoch != z->current_epoch + 1) {
@@ -55,8 +55,7 @@ void learner_on_leaderinfo(struct zab *z, const struct quorum_packet *packet)
     put_int(&data, l->wants_snap ? -1 : current);
     if (l->wants_snap && lineage_parse(packet->data).is_known) {
         put_int(&data, current); /* S14: a zkserver also gets the true position */
-        bool is_tail_void = z->ensemble.divergence.stage == DIVERGENCE_STANDALONE; /* F17 */
-        put_long(&data, is_tail_void ? z->ensemble.divergence.point.zxid : z->history.logged_zxid);
+        put_long(&data, z->history.logged_zxid);
     }
     learner_send(z, ZAB_ACKEPOCH,
                  l->wants_snap ? zxid_that_asks_for_snap(l) : z->history.logged_zxid,
@@ -184,7 +183,6 @@ static void end_rebuilding(struct zab *z)
 void learner_on_snap_saved(struct zab *z)
 {
     z->wants_snap = false;
-    zab_divergence_on_replaced(z);
     end_rebuilding(z);
 }
 
@@ -224,6 +222,7 @@ static void try_ack_newleader(struct zab *z)
         zab_see_leaders_config(z, l->config);
     }
     z->current_epoch = l->epoch;
+    z->is_in_doubt = false;
     zab_add(z, ZAB_DO_SAVE_CURRENT_EPOCH)->epoch = l->epoch;
     learner_send(z, ZAB_ACK, zxid_make(l->epoch, 0), SLICE_NULL);
     l->state = LEARNER_ACKED;

@@ -28,9 +28,6 @@ void zab_activate_config(struct zab *z);
 void zab_enforce_config(struct zab *z, struct quorum_config *c);
 /* Whether the history says that the last configuration seen is committed. */
 bool zab_config_is_committed(const struct zab *z);
-/* Whether c, the configuration in n, is later than the active one and not outdated (F8, F9). */
-bool zab_may_adopt_config(const struct zab *z, const struct quorum_config *c,
-                          const struct notification *n);
 /* Adopts a later configuration of which a LOOKING server hears that it is in force elsewhere. True if its members are
  * not those among whom the election went on. */
 bool zab_adopt_config(struct zab *z, const struct notification *n);

@@ -56,7 +56,6 @@ static void yield(struct zab *z)
     struct ensemble *e = &z->ensemble;
     discard(z, "another member has an unrelated database, and this one has no users' znodes");
     if (quorum_config_votes(e->wanted) != quorum_config_votes(e->active)) {
-        e->divergence.stage = DIVERGENCE_NONE;
         ensemble_see(e, e->wanted);
         ensemble_activate(e);
         zab_add(z, ZAB_DO_CONFIG);
@@ -66,7 +65,6 @@ static void yield(struct zab *z)
 static void tell_unrelated(struct zab *z, int64_t sid)
 {
     zab_add(z, ZAB_DO_TELL_UNRELATED)->sid = sid;
-    zab_divergence_on_unrelated(z);
 }
 
 static enum identity_verdict judge(const struct zab *z, const struct identity *other, bool leads)
@@ -220,8 +218,6 @@ void zab_complete_first_quorum(struct zab *z)
     int64_t voters[ENSEMBLE_VOTERS_MAX];
     int32_t count = ensemble_voters(e, voters);
     int64_t latest = ELECTION_NO_DATABASE;
-    int64_t holder_sid = -1;
-    int32_t holder_count = 0;
     for (int32_t i = 0; i < count; i++) {
         int64_t epoch = voters[i] == e->self_sid ? ELECTION_NO_DATABASE
                                                  : election_heard_epoch(&z->election, voters[i]);
@@ -229,14 +225,9 @@ void zab_complete_first_quorum(struct zab *z)
             return;
         }
         latest = epoch > latest ? epoch : latest;
-        if (epoch != ELECTION_NO_DATABASE) {
-            holder_sid = voters[i];
-            holder_count++;
-        }
     }
     bool are_members_new = e->active->version == 0 || zxid_epoch(e->active->version) > latest;
     if (latest >= 0 && are_members_new && !ensemble_has_quorum(e, votes_before_self, z)) {
-        z->sole_holder_sid = holder_count == 1 ? holder_sid : -1;
         discard(z, "all voters of a new ensemble are present, and a quorum needs this one");
     }
 }

@@ -68,20 +68,6 @@ static int begin_connect(struct dialer *d, const struct sockaddr_storage *addres
     return err;
 }
 
-static void note_error(struct dialer *d, int error)
-{
-    d->error = strerrordesc_np(error);
-    d->refused_count += error == ECONNREFUSED;
-    d->unusable_count += error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
-}
-
-bool dialer_proves_absence(const struct dialer *d)
-{
-    return d->answer.result == LOOKUP_NO_SUCH_NAME ||
-           (d->answer.result == LOOKUP_FOUND && d->refused_count > 0 &&
-            d->refused_count + d->unusable_count == d->answer.count);
-}
-
 static void try_next(struct dialer *d)
 {
     while (d->next < d->answer.count) {
@@ -89,7 +75,7 @@ static void try_next(struct dialer *d)
         if (err == 0) {
             return;
         }
-        note_error(d, -err);
+        d->error = strerrordesc_np(-err);
     }
     fail(d, d->error);
 }
@@ -107,7 +93,7 @@ static void on_event(void *arg, uint32_t events)
         succeed(d);
         return;
     }
-    note_error(d, error);
+    d->error = strerrordesc_np(error);
     drop_socket(d);
     try_next(d);
 }
@@ -143,9 +129,6 @@ void dialer_start(struct dialer *d, const char *host, int port, int timeout_ms)
     zk_assert(!d->is_busy);
     d->is_busy = true;
     d->error = NULL;
-    d->answer.result = LOOKUP_FAILED;
-    d->refused_count = 0;
-    d->unusable_count = 0;
     loop_timer_set(d->loop, &d->timer, clock_now_ms() + timeout_ms);
     d->query = resolver_ask(d->resolver, host, port, on_answer, d);
 }

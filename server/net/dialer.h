@@ -20,8 +20,6 @@ struct dialer {
     struct resolver_query *query;
     struct resolver_answer answer;
     int next;          /* address to try */
-    int refused_count; /* of the addresses */
-    int unusable_count; /* likewise: this host lacks their protocol */
     struct loop_io io; /* fd -1: no connect is under way */
     const char *error; /* of the last address */
     bool is_busy;
@@ -33,8 +31,6 @@ void dialer_init(struct dialer *d, struct loop *loop, struct resolver *resolver,
                  dialer_done_fn *done, void *arg);
 /* Must not be busy. timeout_ms is for all of it. */
 void dialer_start(struct dialer *d, const char *host, int port, int timeout_ms);
-/* After a failure: whether it shows that no server runs there. The name does not exist, or its addresses refuse. */
-bool dialer_proves_absence(const struct dialer *d);
 /* Nothing is reported any more. Fine when it is not busy. */
 void dialer_cancel(struct dialer *d);
 

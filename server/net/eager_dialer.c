@@ -122,17 +122,6 @@ void eager_dialer_start(struct eager_dialer *d, const struct quorum_address *add
     begin_next(d);
 }
 
-bool eager_dialer_proves_absence(const struct eager_dialer *d)
-{
-    zk_assert(!d->is_busy && !is_first_round(d));
-    for (size_t i = 0; i < d->address_count; i++) {
-        if (!dialer_proves_absence(&d->tries[i].dialer)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 void eager_dialer_cancel(struct eager_dialer *d)
 {
     for (size_t i = 0; i < d->begun; i++) {

@@ -46,8 +46,6 @@ void eager_dialer_fini(struct eager_dialer *d);
 /* Must not be busy. timeout_ms is for all of it. */
 void eager_dialer_start(struct eager_dialer *d, const struct quorum_address *addresses,
                         size_t count, enum member_port port, int timeout_ms);
-/* After a failure: whether dialer_proves_absence holds for every address. */
-bool eager_dialer_proves_absence(const struct eager_dialer *d);
 /* Nothing is reported any more. Fine when it is not busy. */
 void eager_dialer_cancel(struct eager_dialer *d);
 

@@ -21,7 +21,6 @@ enum {
     LISTEN_MS = 20,        /* what it takes to look up our own name */
     REDIAL_FOR_MS = 10000, /* longer than an election waits until it repeats a message */
     DIAL_BACK_MS = 300,    /* how long a higher one has for it before we dial again */
-    ABSENCE_GAP_MS_MAX = 3 * DIAL_TIMEOUT_MS_MAX,
     STRANGERS_MAX = 64,
 };
 
@@ -41,8 +40,6 @@ struct election_peer {
     int64_t redial_until_ms;    /* as long as somebody looks for a leader */
     int64_t dial_back_until_ms; /* it knows that we want it to dial */
     const char *trouble;        /* static text: why there is no connection, if there is none */
-    int64_t absent_since_ms; /* of the first in a series of dials that proved it absent; 0: none */
-    int64_t absent_until_ms; /* of the last */
     struct peer_address source; /* of its last connection to us; empty: none */
     struct buf waiting;         /* a message that was not sent yet; empty: none */
     struct buf last;            /* that was sent, or given to a connection */
@@ -165,39 +162,6 @@ bool election_port_is_connected(struct election_port *port, int64_t sid)
 {
     const struct election_peer *peer = find_peer(port, sid);
     return peer && peer->conn;
-}
-
-/* An old proof does not count: the member may have started meanwhile. */
-static bool is_absent(const struct election_peer *peer)
-{
-    return peer->absent_since_ms != 0 &&
-           clock_now_ms() - peer->absent_until_ms <= ABSENCE_GAP_MS_MAX;
-}
-
-int64_t election_port_probe_absence_ms(struct election_port *port)
-{
-    int64_t shortest_ms = INT64_MAX;
-    for (int i = 0; i < port->peer_count; i++) {
-        struct election_peer *peer = port->peers[i];
-        if (peer->member) {
-            int64_t ms = is_absent(peer) ? peer->absent_until_ms - peer->absent_since_ms : 0;
-            shortest_ms = ms < shortest_ms ? ms : shortest_ms;
-            peer->redial_until_ms = clock_now_ms() + REDIAL_FOR_MS;
-            dial_again(peer);
-        }
-    }
-    return shortest_ms;
-}
-
-static void note_absence(struct election_peer *peer, bool is_proved)
-{
-    int64_t now_ms = clock_now_ms();
-    if (!is_proved) {
-        peer->absent_since_ms = 0;
-    } else if (!is_absent(peer)) {
-        peer->absent_since_ms = now_ms;
-    }
-    peer->absent_until_ms = now_ms;
 }
 
 void election_port_print_missing(const struct election_port *port, struct buf *out)
@@ -347,7 +311,6 @@ static struct election_peer *welcome(struct election_port *port, int64_t sid,
         log_info("net", "server.%" PRId64 ", which is not in the configuration, comes to vote", sid);
     }
     if (peer) {
-        note_absence(peer, false);
         learn_address(peer, addresses);
     }
     return peer;
@@ -494,7 +457,6 @@ static void on_dialled(void *arg, int fd, const char *host, const char *error)
     struct election_peer *peer = arg;
     struct election_port *port = peer->port;
     int64_t sid = peer->sid;
-    note_absence(peer, fd < 0 && eager_dialer_proves_absence(&peer->dialer));
     if (fd < 0) {
         log_debug("net", "cannot reach the election port of server.%" PRId64 ": %s", sid, error);
         peer->trouble = error;

@@ -72,9 +72,6 @@ void election_port_set_members(struct election_port *port, struct quorum_config 
 void election_port_send(struct election_port *port, int64_t sid, struct slice message);
 /* Is there a connection with it? */
 bool election_port_is_connected(struct election_port *port, int64_t sid);
-/* Keeps dialling all members without a connection for some seconds, observers too. Returns for how long each dial to each member
- * has proved it absent (dialer.h); 0 if one may be running. */
-int64_t election_port_probe_absence_ms(struct election_port *port);
 /* For people: the voters that there is no connection with, and why. `server.2 at zk2:3888 (Connection refused)', with
  * commas between them. */
 void election_port_print_missing(const struct election_port *port, struct buf *out);

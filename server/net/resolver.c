@@ -78,9 +78,7 @@ static void look_up(struct resolver_query *q, int flags)
         freeaddrinfo(found);
     }
     q->answer.error = error != 0 ? gai_strerror(error) : "no IP address";
-    q->answer.result = q->answer.count > 0                          ? LOOKUP_FOUND
-                       : error == EAI_NONAME || error == EAI_NODATA ? LOOKUP_NO_SUCH_NAME
-                                                                    : LOOKUP_FAILED;
+    q->answer.result = q->answer.count > 0 ? LOOKUP_FOUND : LOOKUP_FAILED;
 }
 
 static struct known_name *find_known(struct resolver *r, const char *host)

@@ -18,9 +18,8 @@
 enum { RESOLVER_ADDRESSES_MAX = 8 };
 
 enum lookup_result {
-    LOOKUP_FAILED, /* says nothing about the name */
+    LOOKUP_FAILED,
     LOOKUP_FOUND,
-    LOOKUP_NO_SUCH_NAME,
 };
 
 struct resolver_answer {

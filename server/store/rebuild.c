@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "server/store/doubt.h"
 #include "server/store/log_pair.h"
 #include "server/store/replaced.h"
 #include "server/store/txnlog_truncate.h"
@@ -99,6 +100,9 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
                         replaced_keep_branch(fs, snapshot_dir, log_dir, zxid, entry_bytes_max));
     }
     if (rc == 0) {
+        rc = doubt_lower_mark(fs, log_dir, zxid);
+    }
+    if (rc == 0) {
         rc = remove_newer(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
     }
     if (rc != 0) {
@@ -118,7 +122,8 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
 int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                           int64_t zxid)
 {
-    int rc = remove_newer(fs, log_dir, VERSION_LOG, -1);
+    int rc = doubt_set_mark(fs, log_dir, zxid);
+    rc = rc != 0 ? rc : remove_newer(fs, log_dir, VERSION_LOG, -1);
     if (rc == 0) {
         rc = remove_newer(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
     }
@@ -138,6 +143,7 @@ static int keep_until(const struct fsops *fs, const char *snapshot_dir, const ch
 {
     int64_t logged_zxid = 0;
     int rc = txnlog_find_last(fs, log_dir, entry_bytes_max, &logged_zxid);
+    rc = rc != 0 ? rc : doubt_set_mark(fs, log_dir, zxid);
     if (rc == 0) {
         rc = remove_newer_but(fs, snapshot_dir, VERSION_SNAPSHOT, shared_zxid, zxid);
     }

@@ -9,7 +9,9 @@
 #include "common/buf.h"
 #include "common/xalloc.h"
 #include "common/proto/wire.h"
+#include "server/store/doubt.h"
 #include "server/store/version_dir.h"
+#include "server/tree/mutant.h"
 
 enum {
     /* A file is extended when fewer bytes than this would stay free behind the batch. */
@@ -26,6 +28,7 @@ struct txnlog {
     char *dir;
     struct txnlog_options opts;
     int fd;             /* current file; -1: the next batch starts one */
+    int mark_fd;        /* of ackedZxid; negative: not open */
     int64_t position;   /* end of the committed content */
     int64_t file_size;  /* position plus the preallocated tail */
     int64_t zeros_end;  /* the file has its blocks up to here */
@@ -45,6 +48,7 @@ struct txnlog *txnlog_new(const struct fsops *fs, const char *dir,
     log->dir = xstrdup(dir);
     log->opts = *opts;
     log->fd = -1;
+    log->mark_fd = -1;
     log->last_zxid = last_zxid;
     log->zeros = xcalloc(1, ZEROS_BYTES);
     buf_init(&log->batch);
@@ -58,6 +62,9 @@ void txnlog_free(struct txnlog *log)
     }
     if (log->fd >= 0) {
         log->fs->close(log->fs->ctx, log->fd); /* all that counts was synced */
+    }
+    if (log->mark_fd >= 0) {
+        log->fs->close(log->fs->ctx, log->mark_fd);
     }
     buf_fini(&log->batch);
     free(log->zeros);
@@ -162,6 +169,17 @@ static int write_zeros(struct txnlog *log, int64_t end)
     return fs_write_full(log->fs, log->fd, log->zeros, (size_t)len, end);
 }
 
+/* D10. The mark is only a lower bound, so a failure need not stop the log. */
+static void move_mark(struct txnlog *log)
+{
+    if (log->mark_fd < 0) {
+        log->mark_fd = doubt_open_mark(log->fs, log->dir);
+    }
+    if (log->mark_fd >= 0) {
+        (void)doubt_write_mark(log->fs, log->mark_fd, log->last_zxid);
+    }
+}
+
 static int write_batch(struct txnlog *log)
 {
     bool is_new = log->fd < 0;
@@ -182,6 +200,9 @@ static int write_batch(struct txnlog *log)
     }
     if (rc == 0 && log->opts.force_sync && is_new) {
         rc = log->fs->fsync_dir(log->fs->ctx, log->dir);
+    }
+    if (rc == 0 && log->opts.force_sync && log->opts.moves_mark && !MUTANT(D10)) {
+        move_mark(log);
     }
     if (rc == 0) {
         log->position += (int64_t)len;

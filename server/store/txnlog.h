@@ -44,6 +44,7 @@ struct txnlog_options {
     int64_t prealloc_bytes; /* step by which a file grows ahead of its content; 0: off */
     int64_t file_bytes_max; /* roll when a file has grown past this; 0: never */
     size_t entry_bytes_max; /* what every peer can read (rule L11); 0: no limit */
+    bool moves_mark;        /* each sync is noted in ackedZxid (doubt.h) */
     bool force_sync; /* false (forceSync=no): commits are not durable. The operator's choice */
 };
 

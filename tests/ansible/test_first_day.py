@@ -25,7 +25,7 @@ def test_check_mode_leaves_bare_hosts_bare(fleet):
 def test_one_run_deploys_bare_hosts_and_shows_no_secret(fleet):
     fleet.write("hosts", INVENTORY)
     output = fleet.sh("export ANSIBLE_VERBOSITY=6 ANSIBLE_DIFF_ALWAYS=1\n" + read_block("ansible-playbook"))
-    assert "SSH: EXEC" in output and "+strictMembership=true" in output
+    assert "SSH: EXEC" in output and "+db.autocreate=false" in output
     assert f"Back up {fleet.secrets}," in output
     fleet.check_no_leak(output, fleet.list_secrets())
     assert {path.stat().st_mode & 0o077 for path in [fleet.secrets, *fleet.secrets.iterdir()]} == {0}

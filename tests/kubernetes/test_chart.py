@@ -255,7 +255,7 @@ def test_nodes_get_the_private_key_only_if_they_need_it():
 
 def test_configuration_is_literal():
     keys = {"jute.maxbuffer": 4194304, "superUser": r"a\, $(B)", "audit.enable": False, "tickTime": None}
-    value = r"audit.enable=false clientPort=2181 jute.maxbuffer=4194304 strictMembership=true superUser=a\\,\u0020\u0024(B)"
+    value = r"audit.enable=false clientPort=2181 jute.maxbuffer=4194304 superUser=a\\,\u0020\u0024(B)"
     assert {"name": "ZOO_CFG_EXTRA", "value": value} in container_of(render(server={"configuration": keys})["StatefulSet/zk"])["env"]
 
 

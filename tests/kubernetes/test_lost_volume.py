@@ -1,15 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""zk-0 loses its volume while zk-1 lacks a write, and zk-2, which has the only other copy, is away.
-
-The first test omits the guide's `db.autocreate`, which shows that these steps put the write at risk.
-"""
+"""zk-0 loses its volume while zk-1 lacks a write, and zk-2, which has the only other copy, is away."""
 import pytest
-from node import CHART, SHORT_DELAY, UPGRADE, read_guide, wait_for
+from node import CHART, SHORT_DELAY, read_guide, wait_for
 
 pytestmark = pytest.mark.xdist_group("short")
 
 PODS = ("zk-0", "zk-1", "zk-2")
-PROTECTION = 'server: {configuration: {db.autocreate: "false"}}'
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -59,8 +55,8 @@ def lose_volume(node, path):
 
 
 def waits_for_zk_2(node):
-    """Whether zk-1 has reported that it has no leader, although it reaches zk-0."""
-    return " s, no connection with server.3 " in node.run("kubectl logs zk-1").stdout
+    """Whether zk-1 has reported that zk-0 is not enough for a quorum."""
+    return "waiting for server.3: " in node.run("kubectl logs zk-1").stdout
 
 
 def read_on_all_servers(node, path):
@@ -70,17 +66,7 @@ def read_on_all_servers(node, path):
     return [node.run(f"kubectl exec {pod} -- zkcli get {path} 2>&1").stdout.strip() for pod in PODS]
 
 
-def test_without_the_key_the_empty_server_votes_and_the_write_is_lost(node):
-    lose_volume(node, "/lost")
-    assert serves(node, "zk-1")
-    assert "needs server.1, which lacks the database" in node.sh("kubectl logs zk-1")
-    for answer in read_on_all_servers(node, "/lost"):
-        assert "does not exist" in answer
-
-
-def test_with_the_key_the_empty_server_waits_and_the_write_is_kept(node):
-    node.sh(f"{UPGRADE} -f -", PROTECTION)
-    node.sh("kubectl rollout status statefulset/zk")
+def test_the_empty_server_waits_and_the_write_is_kept(node):
     lose_volume(node, "/kept")
     assert not serves(node, "zk-1")
     assert read_on_all_servers(node, "/kept") == ["acknowledged"] * 3

@@ -166,7 +166,7 @@ def test_a_new_release_is_restored_from_the_backup(node, application):
     await_name = "until getent ahostsv4 zk.default.svc.cluster.local; do sleep 1; done"
     output = node.sh(INSTALL.replace("--wait", f"--wait --set backup.suspend=true,{OWN_IDS},{accounts},{SHORT_DELAY}; {await_name}"))
     assert output.count("POD LOGS") == 2
-    assert node.sh("kubectl exec zk-0 -- stat -c %u /data/strictMembership") == "1000660000"
+    assert node.sh("kubectl exec zk-0 -- stat -c %u /data/version-2/ackedZxid") == "1000660000"
     assert (output.count(":participant"), output.count("Succeeded"), output.count("WARNING")) == (3, 2, 1)
     assert "takes no backups" in output and node.get("cronjob/zk-backup")["spec"]["suspend"]
     assert node.zkcli(f"{TLS},jaas=/conf/zoo_jaas.conf ls /") == "[zookeeper]"

@@ -53,7 +53,7 @@ def test_the_upgrade_keeps_values_objects_and_data(node, application):
 def test_the_release_has_the_new_defaults(node, application):
     for pod in node.get("pods -l app=zkserver")["items"]:
         assert pod["spec"]["containers"][0]["lifecycle"]["preStop"]["exec"]["command"] == ["sleep", "40"]
-        node.sh(f"kubectl exec {pod['metadata']['name']} -- test -e /data/strictMembership")
+        node.sh(f"kubectl exec {pod['metadata']['name']} -- test -e /data/version-2/ackedZxid")
     assert "2181" not in node.zkcli("config")
     assert node.get("cronjob/zk-backup")["spec"]["jobTemplate"]["spec"]["ttlSecondsAfterFinished"] == 7200
     assert node.sh("helm test zkfs --logs").count("POD LOGS") == 2

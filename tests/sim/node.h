@@ -35,6 +35,9 @@ struct node {
     bool is_held_back; /* by the operator: nobody else starts it */
     bool has_other_disk; /* by the operator, and no leader has said so yet */
     bool is_blank; /* its disk has nothing, and it does not vote before it has a leader's tree */
+    bool has_joined;  /* it has had a leader */
+    bool is_damaged;  /* by operator_damage.c, and it has had no leader since */
+    bool was_refused; /* its last start has ended with a refusal that the story expects */
     bool is_up;
     bool is_paused;
     bool is_host_up;
@@ -109,6 +112,8 @@ void node_on_client_bytes(struct world *w, struct node *n, struct link *link,
                           const struct buf *bytes);
 void node_on_client_closed(struct world *w, struct node *n, struct link *link);
 
+/* Whether the server may count towards a quorum only if all voters are present (D9). */
+bool node_is_in_doubt(struct node *n);
 int64_t node_now_ms(const struct world *w, const struct node *n);
 
 #endif

@@ -8,6 +8,7 @@
 #include "common/assert.h"
 #include "server/config/member_record.h"
 #include "server/store/discard.h"
+#include "server/store/doubt.h"
 #include "server/store/rebuild.h"
 #include "server/store/txnlog_tail.h"
 #include "tests/sim/world.h"
@@ -194,7 +195,9 @@ void node_kick_log(struct world *w, struct node *n)
 
 void node_reopen_log(struct node *n, int64_t last_zxid)
 {
-    struct txnlog_options opts = { .prealloc_bytes = n->index % 2 ? 4096 : 0, .force_sync = true };
+    struct txnlog_options opts = { .prealloc_bytes = n->index % 2 ? 4096 : 0,
+                                   .moves_mark = true,
+                                   .force_sync = true };
     zk_assert(!n->is_log_busy); /* S11 */
     zk_assert(buf_readable(&n->log_queue) == 0);
     txnlog_free(n->log);
@@ -211,13 +214,19 @@ int node_recover(struct world *w, struct node *n, struct recovery *out)
         .data_dir = "/d",
         .log_dir = "/d",
         .frame_bytes_max = FRAME_BYTES_MAX,
-        .has_others = true,
+        .has_others = ensemble_has_others(&n->ensemble),
+        .is_only_voter = ensemble_is_only_voter(&n->ensemble),
         .needs_marker = w->plan.needs_marker,
         .tree = { .hash_seed = w->seed, .extended_types = true },
     };
     int rc = recovery_run(fake_fs_ops(n->fs), &options, out);
-    if (rc != 0 && !fake_fs_has_failed(n->fs)) {
+    bool is_refused = rc != 0 && !fake_fs_has_failed(n->fs);
+    if (is_refused && (!n->is_damaged || n->is_up)) {
         sim_fail(w, "server %d does not start: %s", n->index + 1, out->error);
+    }
+    n->was_refused = is_refused;
+    if (is_refused && !options.is_only_voter) {
+        operator_empty_disk(w, n); /* more careless than the error's advice */
     }
     if (rc == 0 && out->digest_mismatches > 0) {
         sim_fail(w, "server %d: its log leads to another digest", n->index + 1);
@@ -231,6 +240,10 @@ int node_recover(struct world *w, struct node *n, struct recovery *out)
 int node_read_epochs(struct world *w, struct node *n, const struct recovery *state,
                      struct epochs *out)
 {
+    if (n->has_no_lines) {
+        *out = (struct epochs){ 0 };
+        return epochs_read_accepted(fake_fs_ops(n->fs), version_dir, &out->accepted);
+    }
     int64_t last_zxid = state->abstains ? 0 : state->last_zxid;
     int rc = member_record_confirm(fake_fs_ops(n->fs), state->snapshot_dir, &n->ensemble);
     rc = rc != 0 ? rc : epochs_read(fake_fs_ops(n->fs), state->snapshot_dir, last_zxid, out);
@@ -240,19 +253,7 @@ int node_read_epochs(struct world *w, struct node *n, const struct recovery *sta
     return rc;
 }
 
-int node_leave_members(struct node *n, const struct recovery *state, struct epochs *out)
-{
-    const struct fsops *fs = fake_fs_ops(n->fs);
-    struct divergence divergence;
-    *out = (struct epochs){ 0 };
-    int rc = epochs_read_accepted(fs, version_dir, &out->accepted);
-    if (rc == 0 && member_record_find_sole(fs, version_dir) != SOLE_MEMBER_SELF) {
-        rc = member_record_leave(fs, version_dir, state->tree, &divergence);
-    }
-    return rc;
-}
-
-int node_recall_members(struct world *w, struct node *n)
+static int load_members(struct world *w, struct node *n)
 {
     const char *name;
     if (n->has_no_lines) {
@@ -260,8 +261,6 @@ int node_recall_members(struct world *w, struct node *n)
         ensemble_init_alone(&n->ensemble, n->sid);
         return 0;
     }
-    n->ensemble.divergence.stage = DIVERGENCE_NONE; /* no dynamic file has these */
-    n->ensemble.has_yielded = false;
     if (!w->plan.is_reconfig_enabled) {
         ensemble_fini(&n->ensemble);
         ensemble_init(&n->ensemble, n->sid, n->file, NULL);
@@ -272,6 +271,19 @@ int node_recall_members(struct world *w, struct node *n)
         sim_fail(w, "server %d does not start: %s: %s", n->index + 1, name, strerror(-rc));
     }
     return rc;
+}
+
+int node_recall_members(struct world *w, struct node *n)
+{
+    int rc = load_members(w, n);
+    if (rc != 0 || !member_record_is_deserted(fake_fs_ops(n->fs), version_dir, &n->ensemble)) {
+        return rc;
+    }
+    if (w->plan.story != STORY_LONE && !fake_fs_has_failed(n->fs)) {
+        sim_fail(w, "server %d refuses to start, although it has not lost its lines", n->index + 1);
+    }
+    world_saw(w, SEEN_ALONE_REFUSED);
+    return -EINVAL;
 }
 
 void node_read_tail(const struct world *w, struct node *n, int64_t last_zxid,
@@ -334,6 +346,9 @@ void node_save_epoch(struct world *w, struct node *n, const struct zab_action *a
                          : member_record_confirm(fs, n->snapshot_dir, &n->ensemble);
     if (rc == 0 && !is_accepted) {
         rc = epochs_write_current(fs, n->snapshot_dir, a->epoch);
+        rc = rc != 0 ? rc : doubt_end(fs, n->log_dir);
+        n->has_joined |= rc == 0;
+        n->is_damaged &= rc != 0;
     }
     if (rc != 0) {
         disk_failed(w, n, "cannot save the epoch", rc);
@@ -499,8 +514,8 @@ static int reload(struct world *w, struct node *n)
     node_read_tail(w, n, state.last_zxid, &tail);
     node_replace_tree(w, n, &state);
     node_reopen_log(n, state.last_zxid);
-    const struct zab_start disk = { state.last_zxid, epochs.accepted,     epochs.current,
-                                    &tail,           state.snapshot_zxid, epochs.restored };
+    const struct zab_start disk = { state.last_zxid,     epochs.accepted, epochs.current,   &tail,
+                                    state.snapshot_zxid, epochs.restored, state.is_in_doubt };
     recovery_fini(&state);
     world_saw(w, SEEN_RELOAD);
     truth_durable(w, n, disk.last_zxid);

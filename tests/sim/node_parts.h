@@ -53,8 +53,6 @@ int node_read_epochs(struct world *w, struct node *n, const struct recovery *sta
 /* Who the members are: zoo.cfg, and the record beside the data (server/config/membership.c). 0 or -errno. */
 int node_recall_members(struct world *w, struct node *n);
 /* /zookeeper/config of a tree that was read: each server's own, without a txn. */
-/* Does what a standalone server does in place of node_read_epochs. 0 or -errno. */
-int node_leave_members(struct node *n, const struct recovery *state, struct epochs *out);
 void node_set_config_node(struct node *n);
 /* Takes the tree in place of the one in memory. */
 void node_replace_tree(struct world *w, struct node *n, struct recovery *state);

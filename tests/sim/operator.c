@@ -132,8 +132,8 @@ void operator_init(struct world *w)
     if (w->plan.story == STORY_EMPTIED) {
         operator_init_emptied(w);
     }
-    if (w->plan.story == STORY_LONE) {
-        operator_init_backups(w);
+    if (w->plan.story == STORY_DAMAGED) {
+        operator_init_damage(w);
     }
 }
 

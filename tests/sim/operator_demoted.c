@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #include "common/buf.h"
-#include "server/core/zab_sole.h"
 #include "tests/lib/ensembles.h"
 #include "tests/sim/node_parts.h"
 #include "tests/sim/operator.h"
@@ -92,19 +91,6 @@ static void roll_out(struct world *w, enum file file)
     }
 }
 
-/* Lets the server `founder` run alone, and notifies it that the other members are absent. A real
- * server gets this event from absence_watch.c, which the simulator does not include. If the server
- * wrongly becomes the leader, the checks in truth.c detect that it lacks committed transactions. */
-static void leave_founder_alone(struct world *w, struct node *founder)
-{
-    int64_t init_limit_us = 2 * world_sync_limit_us(w);
-    world_wait(w, init_limit_us);
-    if (zab_sole_is_waiting(&founder->peer->zab)) {
-        node_zab_turn(w, founder, (struct zab_event){ .type = ZAB_ON_OTHERS_ABSENT });
-    }
-    world_wait(w, init_limit_us);
-}
-
 void operator_play_demoted(struct world *w)
 {
     struct node *founder = &w->nodes[0];
@@ -128,7 +114,7 @@ void operator_play_demoted(struct world *w)
         node_crash(w, &w->nodes[i]);
     }
     restart_with(w, founder, FILE_FIRST);
-    leave_founder_alone(w, founder);
+    world_wait(w, 2 * world_sync_limit_us(w));
 
     faults_heal(w);
     wait_for_progress(w, w->nodes[1].file);

@@ -82,13 +82,14 @@ static void play_failing_leaders(struct world *w)
 
 /* ---- last-copy ------------------------------------------------------------------------------- */
 
-/* The laggards and the emptied server are a quorum without the holder. With five voters, one
- * further server has the writes too, but stays down until the story ends. */
+/* The laggards and the forgetful server are a quorum without the holder. With five voters, one
+ * further server has the writes too, but stays down until the story ends. The forgetful server
+ * returns with an earlier image of its disk, because an emptied one would be in doubt (D9). */
 struct cast {
     struct node *laggards[SERVERS_MAX / 2];
     int32_t laggard_count;
     struct node *holder;
-    struct node *emptied;
+    struct node *forgetful;
 };
 
 static struct node *draw_running(struct world *w, const struct node *except)
@@ -101,8 +102,8 @@ static struct node *draw_running(struct world *w, const struct node *except)
     }
 }
 
-/* Stops a minority, lets the other servers acknowledge writes, stops them too, and empties one of
- * them. Returns false if the users have made no such write. */
+/* Stops a minority, lets the other servers acknowledge writes, stops them too, and rolls one of
+ * them back. Returns false if the users have made no such write. */
 static bool leave_last_copy(struct world *w, struct cast *cast)
 {
     wait_for_common_leader(w);
@@ -113,6 +114,9 @@ static bool leave_last_copy(struct world *w, struct cast *cast)
         cast->laggards[i] = draw_running(w, leader);
         node_kill(w, cast->laggards[i]);
     }
+    cast->holder = draw_running(w, NULL);
+    cast->forgetful = draw_running(w, cast->holder);
+    w->operator.image = fake_fs_image(cast->forgetful->fs, 0);
     int32_t shared_count = w->ledger.count;
     int64_t deadline_us = w->now_us + WRITE_US_MAX;
     while (!ledger_has_write_since(&w->ledger, shared_count)) {
@@ -121,13 +125,13 @@ static bool leave_last_copy(struct world *w, struct cast *cast)
         }
         world_wait(w, STEP_US);
     }
-    cast->holder = draw_running(w, NULL);
-    cast->emptied = draw_running(w, cast->holder);
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         node_kill(w, &w->nodes[i]);
     }
     truth_end_history(w);
-    operator_empty_disk(w, cast->emptied);
+    fake_fs_free(cast->forgetful->fs);
+    cast->forgetful->fs = w->operator.image;
+    w->operator.image = NULL;
     return true;
 }
 
@@ -151,7 +155,7 @@ static void open_port_late(struct world *w, const struct cast *cast)
     for (int32_t i = 0; i < cast->laggard_count; i++) {
         start_and_hear_holder(w, cast->laggards[i], cast->holder);
     }
-    node_start_after(w, cast->emptied, world_below(w, closed_us + 1));
+    node_start_after(w, cast->forgetful, world_below(w, closed_us + 1));
     world_wait(w, closed_us);
     world_saw(w, SEEN_LATE_PORT);
 }
@@ -167,7 +171,7 @@ static void set_reachable(struct world *w, struct node *n, const struct node *ho
  * do not vote for it, so the holder gets no quorum. */
 static void leave_one_witness(struct world *w, const struct cast *cast)
 {
-    struct node *others[] = { cast->laggards[1], cast->emptied };
+    struct node *others[] = { cast->laggards[1], cast->forgetful };
     node_start(w, cast->holder);
     start_and_hear_holder(w, cast->laggards[0], cast->holder);
     for (size_t i = 0; i < 2; i++) {

@@ -15,10 +15,13 @@ struct disks {
     int64_t zxid;
 };
 
+/* A damaged disk may have had the txn when its server acked it. It is excused until that server has
+ * a leader again, whose history check_reign has compared with all that was committed. */
 static bool has_on_disk(const void *arg, int64_t sid)
 {
     const struct disks *d = arg;
-    return truth_leads_to(&d->w->truth, d->zxid, d->w->nodes[sid - 1].durable_zxid);
+    const struct node *n = &d->w->nodes[sid - 1];
+    return n->is_damaged || truth_leads_to(&d->w->truth, d->zxid, n->durable_zxid);
 }
 
 bool truth_is_durable(const struct world *w, int64_t zxid)

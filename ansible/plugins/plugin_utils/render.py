@@ -20,7 +20,6 @@ def render_zoo_cfg(host: Host, members: dict[str, str]) -> str:
         "tickTime": "2000",
         "initLimit": "10",
         "syncLimit": "5",
-        "strictMembership": "true",
         "db.autocreate": "false",
         "autopurge.retainTime": "7d",
         "checkRestoredWatches": "true",

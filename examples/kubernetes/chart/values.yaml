@@ -16,9 +16,7 @@ server:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
   # Keys of zoo.cfg(5), such as {maxClientCnxns: 200, jute.maxbuffer: 4194304}. Quote "yes" and "no". A change rolls the servers.
-  configuration:
-    # A member refuses to serve apart from its ensemble.
-    strictMembership: true
+  configuration: {}
   # Leaves the client port out of /zookeeper/config. Otherwise Curator replaces its address with the members' names from that
   # znode, which resolve only in this namespace. With reconfigEnabled, this value has no effect. A change rolls the servers.
   hideMembers: true

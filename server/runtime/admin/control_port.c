@@ -78,8 +78,20 @@ static void on_status(struct control_conn *c)
     struct admin *admin = c->port->admin;
     struct server_view view;
     admin_collect_metrics(admin, &view);
+    const struct zab *z = &admin->rt->peer->zab;
+    const struct leader_wait wait = leader_find_wait(z);
     if (view.is_serving) {
         reply(c, "ok %s", view.mode);
+    } else if (wait.absent_sid >= 0) {
+        reply(c,
+              "error it waits for server.%" PRId64 ", because server.%" PRId64 " may have lost "
+              "writes. Start all voters. If one is gone for good, start it with an empty disk, or "
+              "remove its line and run `zkserver force-members`",
+              wait.absent_sid, wait.doubted_sid);
+    } else if (zab_is_synchronising(z) && z->learner.state == LEARNER_INFO) {
+        reply(c,
+              "error the elected server.%" PRId64 " waits for more voters; ask it for its status",
+              z->learner.leader_sid);
     } else {
         reply(c, "error %s", why_not_serving(admin));
     }

@@ -8,9 +8,21 @@
 #include "server/admin/znode_view.h"
 #include "common/proto/path.h"
 
+/* Returns true if every client needs a certificate, but a visitor of the admin port does not. */
+static bool bypasses_certificates(const struct admin *admin)
+{
+    const struct config *cfg = admin->rt->cfg;
+    return client_port_number(&admin->rt->port, CLIENT_ENTRANCE_PLAIN) < 0 &&
+           cfg->client_tls.client_auth == TLS_CLIENT_AUTH_NEED && !cfg->admin_needs_client_auth;
+}
+
 /* Where a login is required, a request needs a password, and a client with only that must be admitted too. */
 static bool is_admitted(const struct admin *admin, struct vec ids)
 {
+    /* Any password proves some id, so only one that zoo.cfg names can replace a certificate. */
+    if (bypasses_certificates(admin) && admin_check_login(admin, ids, VEC_NULL) != LOGIN_VERIFIED) {
+        return false;
+    }
     struct wire schemes;
     wire_init(&schemes, admin->rt->enforced_schemes.data, admin->rt->enforced_schemes.len);
     for (int32_t i = 0; i < admin->rt->enforced_scheme_count; i++) {

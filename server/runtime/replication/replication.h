@@ -14,7 +14,6 @@
 #include "server/net/election_port.h"
 #include "server/net/learner_port.h"
 #include "server/net/resolver.h"
-#include "server/runtime/replication/absence_watch.h"
 #include "server/runtime/replication/image_sender.h"
 #include "server/runtime/replication/log_sender.h"
 #include "server/runtime/replication/split_brain.h"
@@ -38,10 +37,10 @@ struct replication {
     int64_t role_since_ms;        /* when the current role began, on the monotonic clock */
     struct loop_timer peer_check; /* runs while this server is in an election or is the leader */
     struct split_brain_watch split_brain;
-    struct absence_watch absence;
     struct quiet unreadable; /* rate limit for log messages about malformed votes */
     struct quiet outdated;   /* rate limit for log messages about votes from ZooKeeper 3.4 */
-    struct quiet unrelated;  /* rate limit for log messages about unrelated databases */
+    struct quiet unrelated;  /* rate limit for log messages about servers that it refuses */
+    struct quiet waiting;    /* rate limit for log messages about an awaited voter */
     struct replication_stats {
         int64_t looking_count;
         /* When the election began, on the monotonic clock, or 0 if the server has a leader. */

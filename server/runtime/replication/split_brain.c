@@ -51,9 +51,6 @@ static bool follows(const struct leader *l, int64_t sid)
 static void ask(const struct zab *z, struct election_port *port, int64_t sid)
 {
     const struct vote *v = &z->election.current;
-    struct buf config = BUF_EMPTY;
-    buf_append_str(&config, z->ensemble.active->message);
-    zab_divergence_print_vote(z, &config);
     const struct notification question = {
         .state = STATE_LOOKING,
         .leader = v->leader,
@@ -61,13 +58,12 @@ static void ask(const struct zab *z, struct election_port *port, int64_t sid)
         .election_epoch = v->election_epoch,
         .peer_epoch = v->peer_epoch,
         .version = NOTIFICATION_VERSION,
-        .config = { config.data, (int32_t)config.len },
+        .config = slice_of_str(z->ensemble.active->message),
     };
     struct buf bytes = BUF_EMPTY;
     notification_encode(&bytes, &question);
     election_port_send(port, sid, (struct slice){ bytes.data, (int32_t)bytes.len });
     buf_fini(&bytes);
-    buf_fini(&config);
 }
 
 void split_brain_probe(struct split_brain_watch *w, const struct zab *z, struct election_port *port)
@@ -106,9 +102,5 @@ void split_brain_on_vote(struct split_brain_watch *w, const struct zab *z, int64
                          const struct notification *n)
 {
     warn_of_other_file(w, z, sid, n);
-    /* Do not report a second leader during a conflict over diverged histories, because that
-     * conflict has its own log message and remedy. */
-    if (!zab_divergence_is_refusing(z, clock_now_ms())) {
-        notice_second_leader(w, z, sid, n);
-    }
+    notice_second_leader(w, z, sid, n);
 }

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What README and docs show of a terminal is what one sees."""
 import re
-from dataclasses import replace
 
 import pytest
 
@@ -78,17 +77,6 @@ def test_operating_servers(bench, new_network):
     names = ["zk", *members]
     machines = Machines(bench, new_network(names), names, names)
     play_on(bench, machines, ALONE, before=[*set_up_ensemble(members), *EXISTING_DATA])
-
-
-@pytest.mark.long("the runbook once more")
-def test_operating_servers_without_strict_membership(bench, new_network):
-    """The guide's ensemble has the key, but an ensemble from an earlier release does not."""
-    members = ["zk1", "zk2", "zk3"]
-    names = ["zk", *members]
-    strict = list(set_up_ensemble(members))
-    steps = [replace(step, command=step.command.replace("strictMembership=true\n", "")) for step in strict]
-    assert steps != strict
-    play_on(bench, Machines(bench, new_network(names), names, names), ALONE, before=[*steps, *EXISTING_DATA])
 
 
 def test_configurations_to_begin_with(bench):

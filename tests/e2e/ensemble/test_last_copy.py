@@ -156,9 +156,8 @@ def children_of_app(bench, source):
 
 
 @pytest.mark.parametrize("elections", [1, 2])
-@pytest.mark.parametrize("disk", ["empty", "old image"])
-def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, disk, elections):
-    """One member lags, another has lost what it had acknowledged, and these two serve before the third returns."""
+def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, elections):
+    """One member lags, another returns from an old image, and these two serve before the third returns."""
     ensemble = new_ensemble().start_led_by_the_last()
     returning, damaged, lagging = ensemble.servers
     write(lagging, "/app")
@@ -175,8 +174,7 @@ def test_a_returning_member_does_not_undo_a_serving_quorum(bench, new_ensemble, 
         for server in returning, damaged:
             server.kill9()
     shutil.rmtree(damaged.data / "version-2")
-    if disk == "old image":
-        shutil.copytree(image, damaged.data / "version-2")
+    shutil.copytree(image, damaged.data / "version-2")
     for server in lagging, damaged:
         server.start(wait=False)
     ensemble.wait_until_serving()

@@ -8,7 +8,6 @@ import pytest
 
 from harness.bench import ZKSERVER
 from harness.members import CONFIG, Changing, Filed, everybody_has, join
-from harness.waiting import wait_for
 
 OURS, APACHE = "zkserver", "apache"
 THREE = (1, 2, 3)
@@ -31,6 +30,12 @@ def dynamic_file(server):
 
 def edit_dynamic_file(server, members):
     dynamic_file(server).write_text("".join(f"server.{s.sid}={s.line}\n" for s in members))
+
+
+def read_refusal(bench, server):
+    done = bench.run([ZKSERVER, "start-foreground", server.config], check=False)
+    assert done.returncode == 1
+    return done.stderr
 
 
 def test_a_record_that_is_older_than_the_data_is_ignored(bench):
@@ -113,24 +118,11 @@ def test_force_members_with_reconfig(bench, survivors):
 
 
 @pytest.mark.parametrize("survivors", [1, 2])
-def test_edited_dynamic_file_applies_at_once_with_a_warning(bench, survivors):
-    """As on Apache's server, it needs no answer from the other members. A sole member stays an ensemble, so it can grow again."""
+def test_edited_dynamic_file_is_refused(bench, survivors):
     ensemble = with_data(Changing(bench, [OURS] * 5).start())
-    remaining = ensemble.servers[:survivors]
-    for server in remaining:
-        edit_dynamic_file(server, remaining)
-        server.start(wait=False)
-    bench.expect_log(r" WARN +config .* was edited")
-    ensemble.wait_until_serving()
-    assert ensemble.client(remaining).exists("/paid")
-    for server in remaining:
-        assert f"{dynamic_file(server)} was edited" in server.process.log()
-    ensemble.close()
-    for server in remaining:
-        server.start(wait=False)
-    ensemble.wait_until_serving()
-    assert "leader" in [ensemble.mode(server) for server in remaining]
-    ensemble.close()
+    first = ensemble.servers[0]
+    edit_dynamic_file(first, ensemble.servers[:survivors])
+    assert f"{dynamic_file(first)} were edited" in read_refusal(bench, first)
 
 
 @pytest.mark.parametrize("kind", [OURS, pytest.param(APACHE, marks=pytest.mark.apache)])
@@ -144,39 +136,8 @@ def test_replicas_agree_on_the_mzxid_of_the_config(bench, kind, reconfig):
     ensemble.close()
 
 
-def test_a_list_of_one_member_does_not_split_the_ensemble(bench, new_ensemble):
-    ensemble = new_ensemble().start_led_by_the_last()
-    remaining, *leaving = ensemble.servers
-    remaining.settings.update({"server.2": None, "server.3": None})
-    remaining.write_config()
-    remaining.stop()
-    ensemble.client(leaving).create("/paid")
-    remaining.start()
-    assert ensemble.mode(remaining) != "standalone" and ensemble.client([remaining]).exists("/paid")
-    wait_for("it is the only member", lambda: "server.2" not in record(remaining).read_text())
-    wait_for("the others know it", lambda: all("server.2" not in record(server).read_text() for server in leaving))
-    ensemble.close()
-    for server in leaving:
-        server.settings.update({"server.2": None, "server.3": None})
-        server.write_config()
-        assert "but there is no server." in bench.run([ZKSERVER, "check-config", server.config], check=False).stderr
-    assert ensemble.mode(remaining.start()) == "standalone" and remaining.client().exists("/paid")
-
-
-def test_a_record_without_an_inode_does_not_bind_one_line(new_ensemble):
-    ensemble = new_ensemble().start_led_by_the_last()
-    ensemble.client().create("/paid")
-    ensemble.wait_until_applied()
-    ensemble.close()
-    remaining = ensemble.servers[0]
-    remaining.settings.update({"server.2": None, "server.3": None})
-    remaining.write_config()
-    record(remaining).write_text(record(remaining).read_text().split("#inode=")[0])
-    assert ensemble.mode(remaining.start()) == "standalone" and remaining.client().exists("/paid")
-
-
 @pytest.mark.parametrize("sign", ["address", "inode"])
-def test_a_copy_of_a_member_with_one_line_is_standalone(new_ensemble, sign):
+def test_a_copy_of_a_member_with_one_line_is_standalone_once_forced(bench, new_ensemble, sign):
     ensemble = new_ensemble().start_led_by_the_last()
     ensemble.close()
     copy = ensemble.servers[2]
@@ -186,18 +147,9 @@ def test_a_copy_of_a_member_with_one_line_is_standalone(new_ensemble, sign):
     else:
         shutil.copytree((copy.data / "version-2").rename(copy.data / "original"), copy.data / "version-2")
     copy.write_config()
-    assert ensemble.mode(copy.start()) == "standalone"
-
-
-def test_a_restore_for_one_line_forgets_the_other_members(bench, new_ensemble):
-    ensemble = new_ensemble().start_led_by_the_last()
-    ensemble.close()
-    alone = ensemble.servers[2]
-    backup = shutil.copy(max(record(alone).parent.glob("snapshot.*")), bench.folder)
-    alone.settings.update({"server.1": None, "server.2": None})
-    alone.write_config()
-    assert "restored for a standalone server" in bench.run([ZKSERVER, "restore", backup, alone.config]).stderr
-    assert not record(alone).exists() and ensemble.mode(alone.start()) == "standalone"
+    assert "refusing to serve alone" in read_refusal(bench, copy)
+    bench.run([ZKSERVER, "force-members", copy.config])
+    assert ensemble.mode(copy.start()) == "standalone" and record(copy).exists() == (sign == "address")
 
 
 def test_members_that_were_restored_without_their_lines_keep_later_writes(bench, new_ensemble):
@@ -220,37 +172,13 @@ def test_members_that_were_restored_without_their_lines_keep_later_writes(bench,
 
 def test_a_restore_for_three_forgets_a_shrink_to_one(bench):
     ensemble = Filed(bench, [OURS] * 3).start_some(THREE, THREE)
-    ensemble.roll((1,), (1,))
-    everybody_has(ensemble, [1], ensemble.servers)
+    ensemble.shrink_to_the_first()
     ensemble.close()
     backup = shutil.copy(max(record(ensemble.servers[0]).parent.glob("snapshot.*")), bench.folder)
     for server in ensemble.servers:
         ensemble.write_file(server, THREE)
         bench.run([ZKSERVER, "restore", backup, server.config])
     everybody_has(ensemble.start_some(THREE, THREE), [1, 2, 3], ensemble.servers)
-    ensemble.close()
-
-
-def use_wildcard(ensemble, server, members):
-    ensemble.write_file(server, members)
-    server.settings[f"server.{server.sid}"] = ensemble.lines[server.sid].replace("127.0.0.1", "0.0.0.0")
-    server.write_config()
-    return server.start(wait=False)
-
-
-@pytest.mark.parametrize("is_copy", [False, True])
-def test_a_wildcard_line_binds_only_the_original_directory(bench, is_copy):
-    ensemble = Filed(bench, [OURS] * 3, standaloneEnabled="false")
-    for server in ensemble.servers:
-        use_wildcard(ensemble, server, THREE)
-    first = with_data(ensemble.wait_until_serving()).servers[0]
-    ensemble.start_some((2, 3), THREE).client(ensemble.running()).create("/later")
-    if is_copy:
-        ensemble.close()  # the copy has the original's ports
-        shutil.copytree((first.data / "version-2").rename(first.data / "original"), first.data / "version-2")
-    use_wildcard(ensemble, first, (1,))
-    assert bool(ensemble.wait_until_serving().client([first]).exists("/later")) != is_copy
-    assert ("they name none of its servers" in first.process.log()) == is_copy
     ensemble.close()
 
 
@@ -281,12 +209,13 @@ def test_the_only_voter_that_stays_keeps_its_record(bench, own, name, disk):
 
 
 def test_a_copy_at_a_new_address_ignores_the_record(bench):
-    ensemble = with_data(Filed(bench, [OURS] * 4, standaloneEnabled="false").start_some(THREE, THREE))
-    *originals, copy = ensemble.servers
-    shutil.copytree(originals[2].data, copy.data, dirs_exist_ok=True)
+    ensemble = with_data(Filed(bench, [OURS] * 5).start_some(THREE, THREE))
+    originals, copies = ensemble.servers[:3], ensemble.servers[3:]
+    for original, copy in zip(originals[1:], copies):
+        shutil.copytree(original.data, copy.data, dirs_exist_ok=True)
     ensemble.start_some(THREE, THREE)
-    ensemble.lines[3] = ensemble.lines[4]
-    ensemble.start_some((4,), (3,)).client([copy]).create("/paid/staging")
+    ensemble.lines.update({2: ensemble.lines[4], 3: ensemble.lines[5]})
+    ensemble.start_some((4, 5), (2, 3)).client(copies).create("/paid/staging")
     assert not ensemble.client(originals).exists("/paid/staging")
     assert not any("says that it is at" in server.process.log() for server in originals)
     ensemble.close()

@@ -104,11 +104,14 @@ def test_five_become_three(bench, at_work, kinds, order):
 @pytest.mark.parametrize("members, staying", [(FIVE, THREE), (THREE, (1,))], ids=["five", "three"])
 def test_removed_members_return_with_their_disks(bench, members, staying):
     ensemble = Filed(bench, [OURS] * len(members)).start_some(members, members)
-    ensemble.roll(staying, staying)
-    everybody_has(ensemble, list(staying), ensemble.servers)
-    for server in ensemble.servers[len(staying):]:
+    if len(staying) == 1:
+        ensemble.shrink_to_the_first()
+    else:
+        ensemble.roll(staying, staying)
+        everybody_has(ensemble, list(staying), ensemble.servers)
+    for server in ensemble.running()[len(staying):]:
         server.stop()
-    ensemble.roll(staying[:1], staying)  # a list of one makes it standalone now
+    ensemble.roll(staying[:1], staying)
     ensemble.client(ensemble.servers[:1]).create("/meanwhile")
     ensemble.roll(staying, members)
     ensemble.start_some(members[len(staying):], members)

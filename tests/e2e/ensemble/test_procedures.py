@@ -7,9 +7,8 @@ from collections import namedtuple
 import pytest
 
 from harness.bench import ZKSERVER
-from harness.ensemble import freeze
 from harness.members import APACHE, FIVE, OURS, THREE
-from harness.site import DATA, SERVING_ALONE, Site, wait_for_log
+from harness.site import DATA, Site, wait_for_log
 from harness.waiting import wait_for
 
 
@@ -36,25 +35,22 @@ def shrink_to_two(site):
     return restart_as(site, (1, 2))
 
 
+def separate(server):
+    """Starts a server without the others. zkserver needs one more step, because they may still be serving."""
+    if server.kind == OURS:
+        server.bench.run([ZKSERVER, "force-members", server.config])
+    return server.start(wait=False)
+
+
 def shrink_to_one(site):
-    return restart_as(site, (1,))
-
-
-def shrink_to_one_without_the_other_names(site):
     site.close()
-    site.publish({"zk1": site.addresses["zk1"]})
-    return restart_as(site, (1,))
+    site.write_file(site[1], (1,))
+    return [separate(site[1])]
 
 
 def shrink_to_one_and_grow_again(site):
     site.paths(*shrink_to_one(site))
     return restart_as(site, THREE)
-
-
-def shrink_beside_frozen_members(site):
-    site[1].stop()
-    freeze(site[2], site[3])
-    return [site.launch(1, (1,))]
 
 
 def shrink_to_a_minority(site):
@@ -78,15 +74,17 @@ def move_to_new_addresses(site):
     return restart_as(site, THREE)
 
 
-def rename_hosts(site, members=THREE):
+def rename_hosts(site):
     site.close()
     for sid in THREE:
         site.rename(sid, f"new{sid}", f"127.0.3.{sid}")
-    return restart_as(site, members)
+    return restart_as(site, THREE)
 
 
 def rename_and_shrink(site):
-    return rename_hosts(site, (1,))
+    site.close()
+    site.rename(1, "new1", "127.0.3.1")
+    return shrink_to_one(site)
 
 
 def clone(site):
@@ -97,7 +95,8 @@ def clone(site):
     site.write_file(copy, ())
     copy.settings["server.3"] = site.lines[4]
     copy.write_config()
-    site.create("/staging", at=copy.start())
+    assert site.paths(separate(copy)) == DATA
+    site.create("/staging", at=copy)
     assert site.paths(site[1]) == DATA
     return site.running()
 
@@ -105,8 +104,7 @@ def clone(site):
 def replace_a_disk(site):
     site.close()
     shutil.rmtree(site[2].data / "version-2")
-    site.start_some((1, 2), THREE).launch(3, THREE)
-    return site.running()
+    return restart_as(site, THREE)
 
 
 def copy_the_newest_snapshot(site):
@@ -140,9 +138,7 @@ TABLE = [
     Row(shrink_to_one),
     Row(shrink_to_one, NOT_STANDALONE),
     Row(shrink_to_one, RECONFIG),
-    Row(shrink_to_one_without_the_other_names),
     Row(shrink_to_one_and_grow_again),
-    Row(shrink_beside_frozen_members, {}, "the other two are a quorum: the writes of one side would be lost"),
     Row(shrink_to_a_minority, {}, "the other three may have acknowledged writes that these two lack"),
     Row(move_directories),
     Row(move_to_new_addresses),
@@ -172,7 +168,7 @@ def follow_the_remedy(site, servers, prevented_loss):
 @pytest.mark.parametrize("kind", [APACHE, OURS])
 @pytest.mark.parametrize("row", TABLE, ids=lambda row: "-".join([row.procedure.__name__, *row.settings]))
 def test_procedure(bench, row, kind):
-    bench.expect_log(SERVING_ALONE, r" WARN +config zoo.cfg names other members")
+    bench.expect_log(r" WARN +config zoo.cfg names other members")
     limits = {"initLimit": 25} if kind == OURS else {}  # expires before the second warning
     with Site(bench, kind, count=5, **limits, **row.settings) as site:
         servers = row.procedure(site.start_with_data())
@@ -181,17 +177,3 @@ def test_procedure(bench, row, kind):
         for server in servers:
             assert site.paths(server) >= DATA
         assert site.create("/afterwards", at=servers[0]) < 2**53
-
-
-@pytest.mark.long("the procedures once more, with another setting")
-@pytest.mark.parametrize(
-    "procedure",
-    [grow_stopped, grow_rolling, shrink_to_two, move_directories, move_to_new_addresses, rename_hosts, replace_a_disk, copy_the_newest_snapshot],
-    ids=lambda procedure: procedure.__name__,
-)
-def test_strict_membership_adds_no_step(bench, procedure):
-    with Site(bench, count=5, strictMembership="true") as site:
-        servers = procedure(site.start_with_data())
-        for server in servers:
-            assert site.paths(server) >= DATA
-        site.create("/afterwards", at=servers[0])

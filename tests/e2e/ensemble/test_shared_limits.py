@@ -8,7 +8,7 @@ import pytest
 
 from harness.members import THREE
 from harness.mounts import Mount
-from harness.site import DATA, SERVING_ALONE, Site
+from harness.site import DATA, Site
 
 pytestmark = pytest.mark.long("documented limits")
 
@@ -30,36 +30,18 @@ def test_member_with_an_older_disk_helps_to_lose_a_write(bench):
         site.wait_for_paths(DATA | {"/other"})
 
 
-def test_leader_without_a_transaction_does_not_warn_of_a_lost_write(bench):
-    with Site(bench) as site:
-        site.start_some(THREE, THREE)
-        site[1].stop()
-        site.wait_until_serving().create("/lost")
-        site.close()
-        shutil.rmtree(site[2].data / "version-2")
-        site.start_some((1, 2), THREE)
-        assert site.leader() is site[1] and site.paths(site[1]) == set()
-        assert "lacks the database" not in site.leader().process.log()
-
-
-def test_member_without_server_lines_grants_a_lock_a_second_time(bench):
-    bench.expect_log(SERVING_ALONE)
+def test_two_emptied_members_look_like_a_new_ensemble(bench):
     with Site(bench) as site:
         site.start_with_data().close()
-        site.start_some((2, 3), THREE).start_some((1,), ())
-        assert [site.client([site[sid]]).Lock("/paid").acquire(blocking=False) for sid in THREE] == [True, True, False]
+        for sid in 1, 2:
+            shutil.rmtree(site[sid].data / "version-2")
+        assert site.start_some((1, 2), THREE).paths(site[1]) == set()
 
 
-@pytest.mark.parametrize("cause", ["no member list", "has served alone"])
-def test_strict_member_serves_alone(bench, cause):
-    bench.expect_log(SERVING_ALONE)
+def test_member_without_its_member_list_serves_alone(bench):
     with Site(bench) as site:
         site.start_with_data().close()
-        if cause == "no member list":
-            (site[1].data / "version-2/members").unlink()
-        else:
-            site.serve_alone()
-        site[1].settings["strictMembership"] = "true"
+        (site[1].data / "version-2/members").unlink()
         assert site.paths(site.launch(1, ())) == DATA
 
 

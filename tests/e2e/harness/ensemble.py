@@ -19,6 +19,9 @@ from .waiting import NO_SERVER, TIMEOUT, NotComing, start_client, wait_for
 
 # A server that loses its leader says so, and again when it finds none for a while.
 ROLE_LINE = r" WARN +zab (looking for a|no) leader"
+# An elected server whose quorum needs a member that may have lost writes waits for all voters.
+WAITING_LINE = r" ERROR +zab waiting for server"
+IN_DOUBT_LINE = r" WARN +store \S+ may lack acknowledged writes"
 
 # The timeouts of the usual zoo.cfg (20 s, 10 s and 40 s), in short ticks.
 SESSION_MS = 40000
@@ -43,7 +46,7 @@ class Ensemble:
     runs, if not all on this machine's loopback interface. observers: sids. name: of each, before its sid."""
 
     def __init__(self, bench, kinds, hosts=None, observers=(), name="server", **settings):
-        bench.expect_log(ROLE_LINE)
+        bench.expect_log(ROLE_LINE, WAITING_LINE)
         self.bench = bench
         sids = range(1, len(kinds) + 1)
         hosts = hosts or [LOOPBACK] * len(kinds)

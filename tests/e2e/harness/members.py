@@ -45,6 +45,22 @@ class Filed(Ensemble):
             server.start(wait=False)
             wait_for(server._why_not, server.is_serving)
 
+    def shrink_to_the_first(self):
+        """Turns the other running servers into observers, stops them, and removes their lines."""
+        first, *others = self.running()
+        voters, sids = dict(self.lines), [server.sid for server in self.running()]
+        for server in self.running():
+            server.settings["standaloneEnabled"] = "false"
+        for server in others:
+            self.lines[server.sid] += ":observer"
+        self.roll(reversed(sids), sids)
+        wait_for("they observe", lambda: everybody_has(self, sids).count(b":observer") == len(others))
+        for server in others:
+            server.stop()
+        self.lines = voters
+        self.roll([first.sid], [first.sid])
+        everybody_has(self, [first.sid])
+
     def let_one_lead_of(self, members):
         """Apache's servers follow nobody whom their own files do not name. The lead may be on its way already."""
 

@@ -2,6 +2,7 @@
 """Servers on the loopback network that are known by name. Each has its own /etc/hosts, so their views can differ."""
 import socket
 
+from .bench import ZKSERVER
 from .members import THREE, Filed
 from .names import LISTENS_LATER, NO_CACHE
 from .namespaces import LET_GO_OF_MOUNTS
@@ -9,8 +10,7 @@ from .servers import LOOPBACK, Host
 from .waiting import NO_SERVER, wait_for
 
 NAME_SERVER = "127.0.2.53"
-SERVING_ALONE = r" WARN +zab serving alone"
-FORKED = r" ERROR +zab not joining server"
+NOT_JOINING = r" ERROR +zab not joining server"
 DATA = {"/first", "/paid"}
 
 
@@ -64,21 +64,11 @@ class Site(Filed):
         self.write_file(self[sid], members)
         return self[sid].start(wait=False)
 
-    def launch_alone(self, lines=(1,), **settings):
-        """Starts the first server with these lines. initLimit is 0.5 s, and the warning repeats after 1.5 s."""
-        usual = dict(self[1].settings)
-        self[1].settings.update({"tickTime": 50, "initLimit": 10, "syncLimit": 200, **settings})
-        self.launch(1, lines)
-        self[1].settings = usual
-        return self[1]
-
-    def serve_alone(self, *paths, lines=(1,)):
-        """Stops all servers. The first then serves a reader alone, gets these paths, and stops."""
-        self.close()
-        self.paths(self.launch_alone(lines, maxSessionTimeout=120_000))
-        if paths:
-            self.create(*paths, at=self[1])
-        self[1].stop()
+    def force(self, sid, members):
+        """Runs `force-members` with these lines on a stopped server, and starts it."""
+        self.write_file(self[sid], members)
+        self.bench.run([ZKSERVER, "force-members", self[sid].config])
+        return self[sid].start(wait=False)
 
     def wait_for_paths(self, paths):
         wait_for(f"all have {paths}", lambda: all(self.paths(s) == paths for s in self.running()), ignoring=NO_SERVER)

@@ -13,6 +13,7 @@ from harness.bench import ZKCLI
 from harness.certificates import Authority
 from harness.ports import free_port
 from harness.servers import NEVER_MS
+from harness.waiting import wait_for
 
 OK, MISUSED, NO_SERVER = 0, 2, 3
 PASSWORD = {"Authorization": "Basic " + base64.b64encode(b"bob:pw").decode()}
@@ -44,6 +45,20 @@ def test_status_page_admits_whom_the_client_port_admits(bench, new_server, setti
         assert "requires a login" in ask(path)["error"]
     assert ("children" in ask("/", **PASSWORD)) == admits_digest
     assert (port.edit("PUT", "/new", b"v")[0] == 200) == admits_digest
+
+
+@pytest.mark.parametrize("client_auth", ["need", "want"])
+def test_status_page_shows_no_znode_if_clients_need_a_certificate(authority, new_server, client_auth):
+    stores = authority.stores("ssl", authority.folder / "server.pem")
+    server = new_server("zkserver", ssl__clientAuth=client_auth, **stores)
+    server.settings.update(clientPort=None, secureClientPort=server.port)
+    port = AdminPort(server, admin__editors=make_digest_acl_credential("bob", "pw"))
+    server.start(wait=False)
+    wait_for("it is ready", lambda: port.get("/ready").status == 200, ignoring=[OSError])
+    stranger = {"Authorization": "Basic " + base64.b64encode(b"eve:any").decode()}
+    for headers in {}, stranger:
+        assert ("children" in json.loads(port.get("/znode?path=/", **headers).text)) == (client_auth == "want")
+    assert "children" in json.loads(port.get("/znode?path=/", **PASSWORD).text)
 
 
 def test_watched_paths_are_escaped(new_server):

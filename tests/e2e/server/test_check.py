@@ -21,12 +21,11 @@ from harness.terminal import Terminal
 HOSTS = "127.0.0.1 localhost\n10.0.0.1 zk1 zk-0.zk-members\n10.0.0.2 zk2 zk-1.zk-members\n10.0.0.3 zk3 zk-2.zk-members\n"
 BLOCKS = read_blocks("docs/server/setup.md")
 (GUIDE,) = (text for kind, text in BLOCKS if kind == "ini /etc/zkserver/zoo.cfg")
-LOOSE = GUIDE.replace("strictMembership=true\n", "")
 TWO = GUIDE.replace("server.3=zk3:2888:3888\n", "")
-SAFE = GUIDE + "db.autocreate=false\n"
 # In a container, the tests' own directories may be on an overlay.
 ANY_DISK = "--ignore=temporary-directory"
 STRICT = ("--strict", ANY_DISK)
+NEVER_REPORTED = ("serves-alone", "loose-membership", "empty-start")
 WITHOUT_TLS = "--ignore=cleartext-quorum"
 
 
@@ -106,8 +105,6 @@ def test_settings(findings, config, disk):
         (GUIDE + "forceSync=no\n", ["volatile"]),
         (as_observer + "forceSync=no\n", []),
         (GUIDE + "skipACL=yes\n", ["acls-off"]),
-        (LOOSE, ["loose-membership"]),
-        (LOOSE + "strictMembership=false\n", []),
         (TWO, ["two-voters"]),
         (TWO + "server.3=zk3:2888:3888:observer\n", ["two-voters"]),
         (TWO + "group.1=1:2\nweight.1=2\nweight.2=1\n", []),
@@ -116,8 +113,6 @@ def test_settings(findings, config, disk):
         (GUIDE.replace("zk1", "0.0.0.0"), []),
     ]:
         assert findings(config(text)) == expected, text
-    (disk / "strictMembership").touch()
-    assert findings(config(LOOSE)) == []
 
 
 def test_own_name_on_loopback(findings, config):
@@ -136,22 +131,8 @@ def test_data_in_memory(findings, config, disk):
     assert findings(config(f"dataDir={disk}/memory\nclientPort=2181\n"), mount=mount) == ["volatile"]
 
 
-def test_member_without_its_lines(bench, findings, new_ensemble):
-    """The finding stays after the member has started alone, until its remedy is followed."""
-    ensemble = new_ensemble().start()
-    ensemble.wait_until_applied()
-    ensemble.close()
-    member = ensemble.servers[0]
-    ignore = "--ignore=volatile,loose-membership"
-    assert findings(member.config, ignore) == []
-    member.settings.update({f"server.{sid}": None for sid in (1, 2, 3)})
-    member.write_config()
-    assert findings(member.config, ignore) == ["serves-alone"]
-    bench.expect_log("serving alone")
-    member.start().stop()
-    assert findings(member.config, ignore) == ["serves-alone"]
-    bench.run([ZKSERVER, "force-members", member.config])
-    assert findings(member.config, ignore) == []
+def test_names_of_former_findings_can_still_be_ignored(findings, config):
+    assert findings(config(GUIDE), "--ignore=" + ",".join(NEVER_REPORTED)) == []
 
 
 @pytest.fixture
@@ -174,12 +155,12 @@ def test_strict_commands_of_the_guide_pass_its_set_ups(findings, config, disk, w
         assert "--strict" in line
         return [*line.split(), ANY_DISK]
 
-    assert findings(config(SAFE), *read_options("docs/server/setup.md")) == []
+    assert findings(config(GUIDE), *read_options("docs/server/setup.md")) == []
     write_certificate("zk1")
     blocks = read_blocks("docs/server/security.md")
     (disk / "jaas.conf").write_text("".join(text for kind, text in blocks if kind.endswith("/jaas.conf")))
     added = "".join(text for kind, text in blocks if kind == "ini >>/etc/zkserver/zoo.cfg")
-    secured = config(SAFE + added.replace("/etc/zkserver", str(disk)))
+    secured = config(GUIDE + added.replace("/etc/zkserver", str(disk)))
     assert findings(secured, *read_options("docs/server/security.md")) == []
     assert findings(secured, *STRICT) == ["cleartext-login"]
 
@@ -208,18 +189,18 @@ def test_address_of_another_host(check, findings, config, disk):
     plain = check(config(GUIDE), address="10.0.0.2")
     assert plain.returncode == 0 and "not checked: foreign-address" in plain.stdout
     assert check(config(GUIDE), address="10.0.0.9").stdout.endswith(": no findings\n")
-    assert strict_findings(SAFE, address="10.0.0.2") == strict_findings(SAFE, address="10.0.0.9") == ["foreign-address"]
-    assert strict_findings(SAFE + "quorumListenOnAllIPs=true\n", address="10.0.0.2") == []
-    assert strict_findings(SAFE, address="10.0.0.2", mount="echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind") == []
-    assert strict_findings(SAFE.replace("=zk1:2888:3888", "=zk1:2888:3888|10.0.0.9:2888:3888"), address="10.0.0.9") == []
+    assert strict_findings(GUIDE, address="10.0.0.2") == strict_findings(GUIDE, address="10.0.0.9") == ["foreign-address"]
+    assert strict_findings(GUIDE + "quorumListenOnAllIPs=true\n", address="10.0.0.2") == []
+    assert strict_findings(GUIDE, address="10.0.0.2", mount="echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind") == []
+    assert strict_findings(GUIDE.replace("=zk1:2888:3888", "=zk1:2888:3888|10.0.0.9:2888:3888"), address="10.0.0.9") == []
 
 
 def test_certificate_of_a_member(findings, config, disk, write_certificate):
     record_epoch(disk, 0)
-    assert findings(config(SAFE + write_certificate("zk2"))) == ["rejected-certificate"]
-    assert findings(config(SAFE + write_certificate("zk1", until=-DAY))) == ["rejected-certificate"]
-    assert findings(config(SAFE + write_certificate("zk1", issuer=None, until=-DAY))) == []
-    expiring = config(SAFE + write_certificate("zk1", until=29 * DAY))
+    assert findings(config(GUIDE + write_certificate("zk2"))) == ["rejected-certificate"]
+    assert findings(config(GUIDE + write_certificate("zk1", until=-DAY))) == ["rejected-certificate"]
+    assert findings(config(GUIDE + write_certificate("zk1", issuer=None, until=-DAY))) == []
+    expiring = config(GUIDE + write_certificate("zk1", until=29 * DAY))
     assert findings(expiring) == []
     assert findings(expiring, *STRICT) == ["expiring-certificate"]
 
@@ -229,24 +210,24 @@ def test_certificate_that_the_other_members_may_accept(check, findings, config, 
     def is_only_strict(text):
         return findings(config(text)) == [] and findings(config(text), *STRICT) == ["rejected-certificate"]
 
-    assert is_only_strict(SAFE + write_certificate("zk2")), "the server has not tried to join yet"
+    assert is_only_strict(GUIDE + write_certificate("zk2")), "the server has not tried to join yet"
     record_epoch(disk, 0)
     for name in "zk1", "zk2":
-        private = SAFE.replace("=zk1:", "=10.0.0.1:") + write_certificate(name)
+        private = GUIDE.replace("=zk1:", "=10.0.0.1:") + write_certificate(name)
         assert is_only_strict(private) and "not checked" not in check(config(private)).stdout
-    assert is_only_strict(SAFE.replace("=zk1:", "=localhost:") + "quorumListenOnAllIPs=true\n" + write_certificate("zk2"))
-    assert is_only_strict(SAFE + write_certificate("zk1.example.org"))
-    assert "not checked: rejected-certificate" in check(config(SAFE + write_certificate("zk1.example.org"))).stdout
-    assert is_only_strict(SAFE + write_certificate("zk2", x509.DNSName("zk1.example.org"))), "a shared certificate"
-    assert is_only_strict(SAFE.replace("zk2:2888:3888", "zk2:2889:3889") + write_certificate("zk2")), "a shared host"
-    assert findings(config(SAFE + write_certificate("zk2"))) == ["rejected-certificate"]
+    assert is_only_strict(GUIDE.replace("=zk1:", "=localhost:") + "quorumListenOnAllIPs=true\n" + write_certificate("zk2"))
+    assert is_only_strict(GUIDE + write_certificate("zk1.example.org"))
+    assert "not checked: rejected-certificate" in check(config(GUIDE + write_certificate("zk1.example.org"))).stdout
+    assert is_only_strict(GUIDE + write_certificate("zk2", x509.DNSName("zk1.example.org"))), "a shared certificate"
+    assert is_only_strict(GUIDE.replace("zk2:2888:3888", "zk2:2889:3889") + write_certificate("zk2")), "a shared host"
+    assert findings(config(GUIDE + write_certificate("zk2"))) == ["rejected-certificate"]
     record_epoch(disk, 1)
-    assert is_only_strict(SAFE + write_certificate("zk2"))
+    assert is_only_strict(GUIDE + write_certificate("zk2"))
 
 
 def test_expired_certificate_that_the_other_members_may_trust_directly(check, findings, config, disk, write_certificate):
     """A member ignores the dates of a certificate that is in its own trust store, which this host cannot see."""
-    file = config(SAFE + write_certificate("zk1", until=-DAY))
+    file = config(GUIDE + write_certificate("zk1", until=-DAY))
     assert findings(file) == []
     record_epoch(disk, 1)
     plain = check(file)
@@ -259,7 +240,7 @@ def test_member_of_a_working_ensemble_gets_no_finding(findings, new_ensemble, wr
     """Only its own file calls the member localhost. Without TLS, the check runs where that name has another host's address."""
     lines = write_certificate("other", x509.IPAddress(ipaddress.ip_address("127.0.0.1"))).split() if has_tls else []
     settings = {key.replace(".", "__"): value for key, value in (line.split("=") for line in lines)}
-    ensemble = new_ensemble(strictMembership="true", **settings)
+    ensemble = new_ensemble(**settings)
     member = ensemble.servers[0]
     member.settings["server.1"] = member.settings["server.1"].replace("127.0.0.1", "localhost", 1)
     member.write_config()
@@ -272,7 +253,7 @@ def test_member_of_a_working_ensemble_gets_no_finding(findings, new_ensemble, wr
 
 
 def test_readable_files_until_their_remedies_are_followed(bench, check, findings, config, disk, write_certificate):
-    file = config(SAFE + write_certificate("zk1"))
+    file = config(GUIDE + write_certificate("zk1"))
     (disk / "version-2").mkdir()
     (disk / "version-2/log.1").touch()
     bench.run(["chmod", "-R", "a+rX", disk / "version-2", disk / "server.pem"])
@@ -322,7 +303,7 @@ def test_open_root_until_its_remedy_is_followed(bench, check, findings, new_serv
 
 
 def test_a_session_timeout_in_seconds_is_a_warning_but_no_finding(check, findings, config):
-    file = config(SAFE + "minSessionTimeout=2\nmaxSessionTimeout=20\n")
+    file = config(GUIDE + "minSessionTimeout=2\nmaxSessionTimeout=20\n")
     (warning,) = json.loads(check(file, "--json").stdout)["warnings"]
     assert "maxSessionTimeout=20 is in milliseconds" in warning
     assert findings(file, *STRICT, WITHOUT_TLS) == []
@@ -330,7 +311,7 @@ def test_a_session_timeout_in_seconds_is_a_warning_but_no_finding(check, finding
 
 def test_warnings_and_causes_are_in_the_json(bench, check, findings, config, disk):
     """The server's own code logs the second warning and the error."""
-    file = config(SAFE + "snapCuont=5\npeerType=observer\n")
+    file = config(GUIDE + "snapCuont=5\npeerType=observer\n")
     result = json.loads(check(file, "--json").stdout)
     misspelt, logged = result["warnings"]
     assert "snapCuont" in misspelt and logged.startswith("ignoring peerType") and result["findings"] == []
@@ -380,7 +361,7 @@ def test_jaas_file_in_a_fifo_is_read_once(bench, check, config, disk):
 
 
 def test_key_store_in_a_fifo_is_read_once(bench, check, config, disk, write_certificate):
-    file = config(SAFE + write_certificate("zk1"))
+    file = config(GUIDE + write_certificate("zk1"))
     (disk / "server.pem").rename(disk / "copy.pem")
     os.mkfifo(disk / "server.pem", 0o600)
     writer = bench.spawn(["cp", disk / "copy.pem", disk / "server.pem"], "writer")
@@ -403,7 +384,7 @@ def test_output_and_exit_status(check, config):
 
 def test_manual_and_completion_have_every_name(bench):
     error = bench.run([ZKSERVER, "check", "--ignore=?"], check=False).stderr
-    names = re.search(r"the names are (.*)", error)[1].split(", ")
+    names = [name for name in re.search(r"the names are (.*)", error)[1].split(", ") if name not in NEVER_REPORTED]
     section = (REPO / "docs/man/zkserver.8").read_text().split(".Sh CHECK")[1].split(".Sh ")[0]
     assert re.findall(r"^\.It Sy (\S+)", section, re.M) == names
     script = f'. {REPO}/completions/zkserver; COMP_WORDS=(zkserver check --ignore ""); COMP_CWORD=3; '

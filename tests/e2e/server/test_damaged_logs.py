@@ -46,6 +46,7 @@ class Stopped:
         conn = self.server.raw()
         create(conn, sorted(ALL))
         self.server.kill9()
+        (self.files / "ackedZxid").unlink()  # so that the server accepts the loss of txns
         if snapshot_zxid:
             self.take_snapshot(snapshot_zxid)
 
@@ -54,6 +55,7 @@ class Stopped:
         self.log.write_bytes(whole[: self.offset(zxid + 1)])
         tool(self.bench, "snapshot", self.server.config)
         self.log.write_bytes(whole)
+        (self.files / "ackedZxid").unlink()
 
     def offset(self, zxid):
         data, at = self.log.read_bytes(), 16

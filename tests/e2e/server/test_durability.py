@@ -116,6 +116,7 @@ def test_torn_tail_is_cut_and_only_the_torn_write_is_gone(server, bench, cut):
     with open(log, "r+b") as file:
         file.seek(end - cut)
         file.write(bytes(cut))
+    log.with_name("ackedZxid").unlink(missing_ok=True)  # a torn write was never acknowledged
     server.start()
     conn = server.raw()
     assert conn.ok(z.GET_DATA, z.watched("/two"))[0] == b"data of /two"

@@ -86,7 +86,7 @@ def test_suggested_server_commands_are_quoted(bench, tool, new_server):
 
     members = "server.1=127.0.0.1:1:2:participant\nserver.2=127.0.0.1:3:4:participant\nversion=0\n"
     (files / "members").write_text(members)
-    server.settings.update({"strictMembership": "true", "server.1": None, "server.2": None})
+    server.settings.update({"server.1": None, "server.2": None})
     server.write_config()
     said = tool("check-config", server.config, status=2).stderr
     assert shlex.split(re.search("`zkserver force-members (.*)`", said)[1]) == [str(server.config)]
@@ -139,16 +139,8 @@ def test_check_config_warns_before_apaches_snapshots_are_purged(tool, new_server
     assert not warns(snapRetainCount=None)
 
 
-def test_initialize_warns_of_an_empty_voter_and_its_remedy_works(bench, tool, new_ensemble, new_server):
-    voter, joiner, observer = new_ensemble(observers=[3]).servers
-    assert "warning" not in at_terminal(bench, "initialize", new_server("zkserver").config)
-    assert "warning" not in at_terminal(bench, "initialize", "--join", joiner.config)
-    assert "warning" not in at_terminal(bench, "initialize", observer.config)
-    assert tool("initialize", "--force", joiner.config).stderr == ""  # as in a script that sets up a new ensemble
-    said = at_terminal(bench, "initialize", voter.config)
-    assert "warning" not in at_terminal(bench, "initialize", voter.config)  # there is nothing to do
-    paste(bench, re.search("`(zkserver initialize --force --join .*)`", said)[1])
-    assert (voter.data / "join").exists() and not (voter.data / "initialize").exists()
+def test_initialize_does_not_warn_of_an_empty_voter(bench, new_ensemble):
+    assert "warning" not in at_terminal(bench, "initialize", new_ensemble().servers[0].config)
 
 
 def test_no_message_leads_a_new_disk_into_voting(bench, tool, new_ensemble):

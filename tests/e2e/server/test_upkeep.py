@@ -547,7 +547,7 @@ def test_check_config_names_the_myid_that_hides_the_client_port(ours, tool):
     ours.settings.update({"server.1": "a:1:2;2182", "clientPort": None})
     ours.write_config()
     ours.data.mkdir(exist_ok=True)
-    for text, encoding, why in (('"1"', "utf-8", "myid: not a number"), ("1", "utf-16", "myid: not a number"),
+    for text, encoding, why in (('"1"', "utf-8", "myid: not a number"), ("1", "utf-16", "is saved as UTF-16"),
                                 ("2", "utf-8", "myid says 2, but there is no server.2 line")):
         (ours.data / "myid").write_text(text, encoding)
         status, said = tool("check-config")

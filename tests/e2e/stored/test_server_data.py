@@ -9,8 +9,7 @@ from harness import privileges
 from harness.bench import REPO, ZKCLI, ZKSERVER
 from harness.members import FIVE, THREE, everybody_has
 from harness.rawzk import Stat
-from harness.samples import RELEASES, SETTINGS, describe_tree, each_release, is_since, make_ensemble
-from harness.site import FORKED, SERVING_ALONE
+from harness.samples import RELEASES, SETTINGS, describe_tree, each_release, make_ensemble
 from harness.waiting import NO_SERVER, wait_for
 
 
@@ -128,7 +127,21 @@ def test_recorded_members_outrank_an_edited_file(bench, sample, ensemble):
 
 @each_release("one-line", "no-lines")
 def test_writes_of_a_member_that_has_served_alone_stay(bench, sample, ensemble):
-    """With a recorded fork point, they even outrank the later epoch of the other two."""
-    bench.expect_log(SERVING_ALONE, FORKED)
-    first, last = ((2, 3), (1,)) if is_since(sample.release, "0.5.0") else ((1, 2), (3,))
-    assert_continues(ensemble.start_some(first, THREE).start_some(last, THREE), sample)
+    """If the member has recorded where it left the others, the operator must choose its side."""
+    alone, *others = ensemble.servers[:3]
+    ensemble.write_file(alone, THREE)
+    assert '"/alone"' in bench.run([ZKSERVER, "export", "/", alone.config]).stdout
+    if "#fork" in "".join(record.read_text() for record in alone.data.glob("version-2/members")):
+        done = bench.run([ZKSERVER, "start-foreground", alone.config], check=False)
+        assert done.returncode == 1 and "has served alone" in done.stderr
+        bench.expect_log(r" WARN +store \S+ has no database")
+        bench.run([ZKSERVER, "force-members", alone.config])
+        for server in others:
+            bench.run([ZKSERVER, "initialize", "--force", server.config])
+    assert_continues(ensemble.start_some(THREE, THREE), sample)
+
+
+@each_release("one-line", "no-lines", since="0.5.0")
+def test_a_member_that_is_still_alone_starts(sample, ensemble):
+    ensemble.start_some((1,), (1,) if sample.name == "one-line" else ())
+    assert ensemble.client(ensemble.running()).exists("/alone")

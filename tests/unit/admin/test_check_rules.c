@@ -15,7 +15,7 @@
 
 #define THREE "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
 #define KEYS  "ssl.quorum.keyStore.location=/k\nssl.quorum.trustStore.location=/t\n"
-#define SAFE  THREE KEYS "sslQuorum=true\ndb.autocreate=false\n"
+#define SAFE  THREE KEYS "sslQuorum=true\n"
 
 enum { NOW_S = 1800000000, DAY_S = 24 * 3600 };
 
@@ -220,12 +220,12 @@ static void test_settings_of_a_member(void **state)
     (void)state;
     struct check_facts facts = healthy();
     expect(SAFE, facts, "", "");
-    expect(THREE, facts, "", "empty-start cleartext-quorum ");
+    expect(THREE, facts, "", "cleartext-quorum ");
     expect(THREE "server.1=a:1:2:observer\n", facts, "", "cleartext-quorum ");
     expect(SAFE "portUnification=true\n", facts, "", "cleartext-quorum ");
-    expect("server.1=a:1:2\nserver.2=a:3:4\n", facts, "", "empty-start ");
+    expect("server.1=a:1:2\nserver.2=a:3:4\n", facts, "", "");
     facts.is_quorum_on_loopback = true;
-    expect(THREE, facts, "", "empty-start ");
+    expect(THREE, facts, "", "");
     facts.plain_port.host = (char *)"127.0.0.1";
     expect("clientPortAddress=127.0.0.1\n", facts, "", "");
     expect(SAFE "clientPortAddress=127.0.0.1\n", facts, "", "local-clients-only ");

@@ -16,8 +16,6 @@
 #include "common/xalloc.h"
 #include "server/config/member_record.h"
 #include "server/config/membership.h"
-#include "server/config/strict_membership.h"
-#include "server/store/epoch_file.h"
 
 static char dir[] = "/tmp/test_membership.XXXXXX";
 
@@ -162,18 +160,7 @@ static void test_F1_a_new_zoo_cfg_does_not_make_others_members(void **state)
     assert_int_equal(membership_init(&m, old), 0);
     assert_false(ensemble_wants_news(&m.ensemble));
     membership_fini(&m);
-    /* Alone it is no member of anything, and later of what its file says. */
-    struct config *alone = parse("");
-    assert_int_equal(membership_init(&m, alone), 0);
-    struct data_tree *tree = data_tree_new(&(struct data_tree_config){ 0 });
-    assert_int_equal(membership_take_recovered(&m, tree, 0), 0);
-    data_tree_free(tree);
-    membership_fini(&m);
-    assert_int_equal(membership_init(&m, new), 0);
-    assert_int_equal(m.ensemble.active->voter_count, 5);
-    membership_fini(&m);
     quorum_config_unref(in_force);
-    config_free(alone);
     config_free(new);
     config_free(old);
 }
@@ -227,7 +214,7 @@ static void remove_record(void)
     free(record_dir);
 }
 
-static void test_F18_a_strict_member_does_not_start_as_the_only_voter(void **state)
+static void test_F18_a_member_does_not_start_as_the_only_voter(void **state)
 {
     (void)state;
     static const char one_voter[] = "server.1=a:1:2\nserver.2=b:1:2:observer\n";
@@ -252,22 +239,19 @@ static void test_F18_a_strict_member_does_not_start_as_the_only_voter(void **sta
         { one_voter, "server.1=a:1:2\n", false },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        char *strict = xasprintf("%sstrictMembership=true\n", cases[i].lines);
         record_members(cases[i].recorded);
-        assert_int_equal(init(cases[i].lines, "1"), 0);
-        assert_int_equal(init(strict, "1"), cases[i].is_refused ? -EINVAL : 0);
+        assert_int_equal(init(cases[i].lines, "1"), cases[i].is_refused ? -EINVAL : 0);
         remove_record();
-        assert_int_equal(init(strict, "1"), 0);
-        free(strict);
+        assert_int_equal(init(cases[i].lines, "1"), 0);
     }
 }
 
 /* The record is ignored here, because it has none of the addresses of the lines. */
-static void test_F18_new_weights_do_not_make_a_strict_member_a_quorum(void **state)
+static void test_F18_new_weights_do_not_make_a_member_a_quorum(void **state)
 {
     (void)state;
     static const char weighted[] = "server.1=x:1:2\nserver.2=y:1:2\nserver.3=z:1:2\ngroup.1=1:2:3\n"
-                                   "weight.1=3\nstrictMembership=true\n";
+                                   "weight.1=3\n";
     record_members(three_members);
     assert_int_equal(init(weighted, "1"), -EINVAL);
     assert_int_equal(init(weighted, "2"), 0);
@@ -277,59 +261,70 @@ static void test_F18_new_weights_do_not_make_a_strict_member_a_quorum(void **sta
     assert_int_equal(init(weighted, "1"), 0);
 }
 
-static void save_setting(const char *line)
+static void add_to_record(const char *line)
 {
-    struct config *cfg = parse(line);
-    assert_int_equal(strict_membership_save(cfg), 0);
-    config_free(cfg);
+    char *path = xasprintf("%s/version-2/members", dir);
+    FILE *f = fopen(path, "a");
+    assert_non_null(f);
+    assert_true(fputs(line, f) >= 0);
+    assert_int_equal(fclose(f), 0);
+    free(path);
 }
 
-static void test_F18_the_setting_lasts_until_a_start_with_false(void **state)
+static void test_F18_a_stored_fork_starts_only_while_it_is_alone(void **state)
 {
     (void)state;
-    record_members(three_members);
-    save_setting("strictMembership=true\n");
-    save_setting("");
-    assert_int_equal(init("", "1"), -EINVAL);
-    assert_int_equal(init("strictMembership=false\n", "1"), 0);
-    assert_int_equal(init("", "1"), -EINVAL);
-    save_setting("strictMembership=false\n");
-    assert_int_equal(init("", "1"), 0);
-    remove_record();
+    static const char one[] = "server.1=a:1:2\nstandaloneEnabled=false\n";
+    static const struct {
+        const char *line;
+        int alone;
+        int with_others;
+    } cases[] = {
+        { "#fork=1,1,1,40000000a,abc,64,0,0,0,0,0\n", 0, -EINVAL },
+        { "#fork=1,2,1,40000000a,abc,64,0,0,0,0,0\n", 0, -EINVAL },
+        { "#fork=1,3,1,40000000a,abc,64,0,0,0,0,0\n", 0, 0 },
+        { "#yielded=1\n", -EINVAL, -EINVAL },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        record_members(one);
+        add_to_record(cases[i].line);
+        assert_int_equal(init(one, "1"), cases[i].alone);
+        assert_int_equal(init(three_members, "1"), cases[i].with_others);
+        remove_record();
+    }
 }
 
-static bool starts_serving_alone(const char *lines)
+static void test_F10_a_forced_standalone_server_remembers_its_first_tree(void **state)
 {
+    (void)state;
     struct membership m;
-    struct config *cfg = parse(lines);
+    struct config *alone = parse("");
+    struct config *grown = parse(three_members);
     struct data_tree *tree = data_tree_new(&(struct data_tree_config){ 0 });
     char *record_dir = xasprintf("%s/version-2", dir);
-    assert_int_equal(epochs_write_accepted(&fsops_posix, record_dir, 5), 0);
-    assert_int_equal(membership_init(&m, cfg), 0);
-    assert_int_equal(membership_take_recovered(&m, tree, 0), 0);
-    bool is_alone = membership_is_serving_alone(&m, &m.ensemble);
+    set_myid("1");
+    record_members(three_members);
+    assert_int_equal(member_record_force_alone(&fsops_posix, record_dir, true, 100), 0);
+    for (int64_t zxid = 7; zxid <= 8; zxid++) {
+        tree->last_zxid = zxid;
+        assert_int_equal(membership_init(&m, zxid == 7 ? alone : grown), 0);
+        assert_int_equal(membership_take_recovered(&m, tree, zxid), 0);
+        if (zxid == 8) {
+            assert_int_equal(m.ensemble.active->server_count, 1);
+            assert_int_equal(m.ensemble.active->version, 0x6400000000);
+            assert_true(m.ensemble.departure.state == DEPARTURE_MEASURED);
+            assert_int_equal(m.ensemble.departure.zxid, 7);
+        }
+        membership_fini(&m);
+    }
+    remove_record();
     char *epoch_path = xasprintf("%s/acceptedEpoch", record_dir);
     unlink(epoch_path);
     free(epoch_path);
     free(record_dir);
-    membership_fini(&m);
     data_tree_free(tree);
-    config_free(cfg);
-    return is_alone;
-}
-
-static void test_a_member_without_its_ensemble_knows_that_at_each_start(void **state)
-{
-    (void)state;
-    set_myid("1");
-    record_members(three_members);
-    assert_false(starts_serving_alone(three_members));
-    assert_true(starts_serving_alone(""));
-    assert_true(starts_serving_alone(""));
-    assert_true(starts_serving_alone("server.1=a:1:2\nstandaloneEnabled=false\n"));
-    assert_false(starts_serving_alone(three_members));
-    remove_record();
-    assert_false(starts_serving_alone(""));
+    config_free(grown);
+    config_free(alone);
 }
 
 int main(void)
@@ -340,10 +335,10 @@ int main(void)
         cmocka_unit_test(test_what_cannot_be_is_refused),
         cmocka_unit_test(test_F1_a_new_zoo_cfg_does_not_make_others_members),
         cmocka_unit_test(test_D2_who_has_seen_other_members_knows_them_after_a_restart),
-        cmocka_unit_test(test_F18_a_strict_member_does_not_start_as_the_only_voter),
-        cmocka_unit_test(test_F18_new_weights_do_not_make_a_strict_member_a_quorum),
-        cmocka_unit_test(test_F18_the_setting_lasts_until_a_start_with_false),
-        cmocka_unit_test(test_a_member_without_its_ensemble_knows_that_at_each_start),
+        cmocka_unit_test(test_F18_a_member_does_not_start_as_the_only_voter),
+        cmocka_unit_test(test_F18_new_weights_do_not_make_a_member_a_quorum),
+        cmocka_unit_test(test_F18_a_stored_fork_starts_only_while_it_is_alone),
+        cmocka_unit_test(test_F10_a_forced_standalone_server_remembers_its_first_tree),
     };
     return cmocka_run_group_tests(tests, make_dir, remove_dir);
 }

@@ -57,7 +57,7 @@ static void test_ZAB_16_an_observer_follows_a_lower_epoch_too(void **state)
     (void)state;
     struct fixture f;
     struct quorum_packet p;
-    follow(&f, OBSERVER, (struct zab_start){ 0x40000000a, 6, 4, NULL, 0x40000000a, 0 });
+    follow(&f, OBSERVER, (struct zab_start){ 0x40000000a, 6, 4, NULL, 0x40000000a, 0, false });
     receive(&f, ZAB_LEADERINFO, zxid_make(5, 0));
     assert_true(sent(&f, ZAB_ACKEPOCH, &p) >= 0);
     assert_int_equal(p.zxid, 0x40000000a);

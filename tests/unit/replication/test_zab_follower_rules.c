@@ -30,7 +30,7 @@ static void test_E1_an_epoch_accepted_before_does_not_count_again(void **state)
     (void)state;
     struct fixture f;
     struct quorum_packet p;
-    follow(&f, 1, (struct zab_start){ 0x40000000a, 5, 4, NULL, 0x40000000a, 0 });
+    follow(&f, 1, (struct zab_start){ 0x40000000a, 5, 4, NULL, 0x40000000a, 0, false });
     receive(&f, ZAB_LEADERINFO, zxid_make(5, 0));
     assert_int_equal(find(&f, ZAB_DO_SAVE_ACCEPTED_EPOCH), -1);
     assert_true(sent(&f, ZAB_ACKEPOCH, &p) >= 0);
@@ -43,7 +43,7 @@ static void test_E1_a_lower_epoch_is_refused(void **state)
 {
     (void)state;
     struct fixture f;
-    follow(&f, 1, (struct zab_start){ 0x40000000a, 6, 4, NULL, 0x40000000a, 0 });
+    follow(&f, 1, (struct zab_start){ 0x40000000a, 6, 4, NULL, 0x40000000a, 0, false });
     receive(&f, ZAB_LEADERINFO, zxid_make(5, 0));
     assert_false(sends(&f, ZAB_ACKEPOCH));
     assert_int_equal(f.z.role, STATE_LOOKING);
