@@ -2,6 +2,7 @@
 """zkfsctl lock and barrier."""
 import fcntl
 import os
+import re
 import signal
 
 import pytest
@@ -211,13 +212,14 @@ def test_barrier_member_reads_each_other_member_only_a_few_times(bench, ctl, mou
     """The others arrive and leave one by one, and none of them writes .ready."""
     count, trace = 40, bench.path("trace")
     (mount / "b").mkdir()
-    member = ctl.start("barrier", mount / "b", count, prefix=["strace", "-E", "ASAN_OPTIONS=detect_leaks=0", "-o", trace, "-e", "trace=getxattr"])
+    strace = ["strace", "-I2", "-E", "ASAN_OPTIONS=detect_leaks=0", "-o", trace, "-e", "trace=getxattr,/poll$"]
+    member = ctl.start("barrier", mount / "b", count, prefix=strace)
     wait_for("the member has arrived", lambda: zk.get_children("/b"))
 
     def change(action, path, **options):
         size = trace.stat().st_size
         action(path, **options)
-        wait_for("the member has woken up", lambda: trace.stat().st_size > size)
+        wait_for("the member has looked, and sleeps again", lambda: re.search(r"(?s)getxattr.*\n(p?poll[^\n]*|\+\+\+.*)\Z", trace.read_text()[size:]))
 
     for number in range(count - 1):
         change(zk.create, f"/b/m{number}", ephemeral=True)

@@ -214,15 +214,22 @@ def test_consumer_reports_a_lock_directory_that_it_cannot_create(bench, ctl, new
     assert consumer.log().count("No locks available") == 1
 
 
-@pytest.mark.parametrize("counter", [2**31 - 3, -1_000_000_002, -3])
-def test_order_survives_the_wrap_of_the_counter(ctl, new_server, new_mount, counter):
+@pytest.mark.parametrize("counter", [-1_000_000_002, -3])
+def test_order_survives_the_wrap_of_the_counter_to_shorter_numbers_and_to_zero(ctl, mount, zk, counter):
+    for number in range(6):
+        zk.create(f"/q/job-{counter + number:010}", b"%d" % number, makepath=True)
+    assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "012345"
+
+
+def test_order_survives_the_wrap_of_the_counter(ctl, new_server, new_mount):
     server = new_server("zkserver", digest__enabled="false").start()
     conn = server.raw()
     conn.ok(z.CREATE, z.create_body("/q", None))
     conn.ok(z.CREATE, z.create_body("/q/.seed", b""))
     server.stop()
-    set_sequence_counter(server, "/q/.seed", counter)
+    set_sequence_counter(server, "/q/.seed", 2**31 - 3)
     mount = new_mount(hosts=server.start().hosts)
     for _ in range(2):
         names = [ctl.run("enqueue", mount / "q", stdin=str(number)).stdout for number in range(6)]
         assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "012345", names
+        assert names[-1].startswith("item--")
