@@ -24,6 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -187,7 +188,9 @@ static int arrive(struct barrier *b)
         return err;
     }
     char *path = xasprintf("%s/%s", b->o->path, b->name);
+    mode_t mask = files_adopt_mode(b->o->path);
     b->member = mount_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
+    umask(mask);
     err = b->member < 0 ? b->member : mount_read_number(path, "czxid", &b->arrival);
     if (b->member >= 0 && (err == -ENOENT || err == -ESTALE)) {
         err = -ECANCELED;

@@ -93,10 +93,8 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
  * 0; -ETIMEDOUT when no server answered within timeout_ms; -ENOENT when the chroot does not exist;
  * -EACCES when the ensemble refused the identity; -EINTR when fusefs_stop was called meanwhile. */
 int fusefs_connect(struct fusefs *fs, int timeout_ms);
-/* PRIVATE: some clients may not read the root. OPEN: every client may read it and delete its children. */
-enum fusefs_root { FUSEFS_ROOT_OTHER, FUSEFS_ROOT_PRIVATE, FUSEFS_ROOT_OPEN };
-/* Asks the server for the root's ACL. OTHER also if that stays unknown. */
-enum fusefs_root fusefs_classify_root(struct fusefs *fs, int timeout_ms);
+/* Asks the server whether every client may read the root and delete its children. */
+bool fusefs_is_root_open(struct fusefs *fs, int timeout_ms);
 /* Serves the copy in cache_dir until a server answers. Waits until it is verified; false if there is no usable one. */
 bool fusefs_use_disk_cache(struct fusefs *fs);
 /* What is wrong with each server, for people to read; "" if nothing is known. The caller frees. */

@@ -51,7 +51,6 @@ int daemonise_init(struct daemonise *d, const char *log_file)
     *d = (struct daemonise){
         .report_fd = -1, .signal_fd = -1, .journal_fd = -1, .log_file = log_file
     };
-    d->has_terminal = isatty(STDERR_FILENO);
     /* Inherited as ignored (nohup, a shell's `&`), these would never arrive at the descriptor. */
     signal(SIGTERM, SIG_DFL);
     signal(SIGINT, SIG_DFL);

@@ -35,8 +35,7 @@ struct daemonise {
     int signal_fd;        /* readable when SIGTERM, SIGINT or SIGHUP has arrived */
     int journal_fd;       /* the caller's stderr if that is the journal, else -1 */
     pid_t first;          /* the first process; 0: this one */
-    bool has_told;        /* the service manager that the mount is ready; the end is no news to it */
-    bool has_terminal;    /* the caller's stderr is a terminal */
+    bool has_told; /* the service manager that the mount is ready; the end is no news to it */
     const char *log_file; /* borrowed; NULL: the journal if there is one, or syslog */
 };
 

@@ -94,6 +94,9 @@ int acl_combine(const struct ACL_vector *grants, const struct ACL_vector *metada
 int acl_with_metadata(const struct ACL_vector *grants, const struct metadata *m,
                       struct ACL_vector *out)
 {
+    if (m->state != METADATA_VALID) {
+        return acl_combine(grants, NULL, out);
+    }
     char scheme[] = METADATA_SCHEME;
     char id[METADATA_TEXT_SIZE];
     metadata_format(m, id);

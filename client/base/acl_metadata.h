@@ -32,7 +32,8 @@ bool acl_has_same_metadata(const struct ACL_vector *a, const struct ACL_vector *
  * inputs. Returns 0, or returns -ENOMEM and leaves *out unchanged. */
 int acl_combine(const struct ACL_vector *grants, const struct ACL_vector *metadata,
                 struct ACL_vector *out);
-/* Works like acl_combine, but builds the metadata entry from m, which must be valid. */
+/* Works like acl_combine, but builds the metadata entry from m. The result has no such
+ * entry unless m is valid. */
 int acl_with_metadata(const struct ACL_vector *grants, const struct metadata *m,
                       struct ACL_vector *out);
 

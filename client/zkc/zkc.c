@@ -53,6 +53,7 @@ struct zkc *zkc_new(const struct zkc_options *options, const struct zkc_callback
     z->io.wake_fd = -1;
     acl_pins_init(&z->pins, &options->security, warn_of_pins);
     z->pins.pins_common_modes = options->has_metadata;
+    z->pins.may_use_top = true;
     zkc_trees_init(&z->trees);
     zkc_watches_init(z);
     zkc_dial_init(z);

@@ -153,31 +153,21 @@ bool zkc_txn_limit_admit_locked(struct zkc *z, const struct zkc_call *call)
     bool may_not_fit = !surely_fits_locked(z, need.least);
     bool is_rejected = may_not_fit && l->answer == ZKC_LENGTH_REJECTED;
     /* Discard the result of the probe, so that the next oversized write probes the server's limit
-     * again. The exception is a probe that ZooKeeper 3.5 or later has rejected: the next write is
-     * then sent anyway, and a new probe would only delay it. */
-    if (may_not_fit && (!is_rejected || z->trial.is_3_4)) {
+     * again. */
+    if (may_not_fit) {
         l->length = 0;
     }
-    if (is_rejected && z->trial.is_3_4) {
+    if (is_rejected) {
         log_warn(
             "zkc",
             "a write of path=%s is refused: with the mount's identities in place of the ACL "
-            "scheme auth, the server needs jute.maxbuffer=%zu to read it back, and it has less",
+            "scheme auth, the server needs jute.maxbuffer=%zu to read it back, and it has less; "
+            "name the identities in acl=, or raise jute.maxbuffer",
             path_of(call), need.least);
         return false;
     }
-    if (is_rejected && need.most > l->warned_need) {
-        /* The warning recommends a limit with a margin of 25%, so that it is not logged again each
-         * time that a slightly larger write is sent. */
-        l->warned_need = need.most + need.most / 4;
-        log_warn("zkc",
-                 "a write of path=%s needs jute.maxbuffer=%zu with the mount's identities in place "
-                 "of the ACL scheme auth, and the server has less; unless its "
-                 "jute.maxbuffer.extrasize is raised, Apache's server can neither replicate the "
-                 "write nor restart; jute.maxbuffer=%zu is enough for every release",
-                 path_of(call), need.least, 2 * l->warned_need);
-    } else if (!is_rejected && need.most > DEFAULT_MAXBUFFER_BYTES &&
-               !surely_fits_locked(z, need.most) && !l->has_warned) {
+    if (need.most > DEFAULT_MAXBUFFER_BYTES && !surely_fits_locked(z, need.most) &&
+        !l->has_warned) {
         l->has_warned = true;
         log_warn("zkc",
                  "a write of path=%s may need jute.maxbuffer=%zu with the mount's identities in "

@@ -13,9 +13,8 @@
  *
  * The client refuses a write only if it is certain that the transaction is too long. It counts only
  * the identities that the server is known to put into an ACL, and the server must have rejected the
- * probe. The server must also be ZooKeeper 3.4, because in later releases the setting
- * jute.maxbuffer.extrasize can raise the limit, and no request reveals that setting. In all other
- * cases, the client sends the write and logs a warning.
+ * probe. No request reveals jute.maxbuffer.extrasize, so it is assumed to have its default. If the
+ * outcome is uncertain, the client sends the write and logs a warning.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -50,7 +49,6 @@ struct zkc_txn_limit {
     bool has_warned;
     /* The client warns of a rejected probe again only if a write may need a jute.maxbuffer above
      * this value. */
-    size_t warned_need;
 };
 
 /* Searches an ACL that was read from the server for the client's own identities, to learn how the

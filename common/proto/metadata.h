@@ -26,7 +26,7 @@ enum {
 /* Do not renumber these values. They are stored in the state that a mount's daemon hands over to
  * the next daemon, which may belong to another release. */
 enum metadata_state {
-    /* The ACL has not been read yet, the session may not read it, or the option posix is off. */
+    /* The ACL has not been read yet, or the session may not read it. */
     METADATA_UNKNOWN,
     METADATA_NONE,
     METADATA_VALID,

@@ -160,15 +160,19 @@ int mount_undo_if_denied(const char *path, int err)
 
 /* Returns 0 if the path is an idle parent, -ENOTDIR if it is not, or another -errno if only a
  * server could tell and none has answered. A znode that has had children counts as a parent unless
- * it stores a mode, because with -o posix each chmod and chown creates and deletes a child. */
+ * it stores a mode, or chmod can explain them: each one that is stored sets the ACL, and then
+ * creates and deletes a child. */
 static int check_idle_parent(const char *path)
 {
     struct stat st;
     int64_t child_changes = 0;
+    int64_t acl_changes = 0;
     int64_t has_mode = 0;
     /* A file that has no znode yet lists no attributes. */
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || listxattr(path, NULL, 0) <= 0 ||
-        mount_read_number(path, "cversion", &child_changes) != 0 || child_changes == 0) {
+        mount_read_number(path, "cversion", &child_changes) != 0 ||
+        mount_read_number(path, "aversion", &acl_changes) != 0 ||
+        (uint32_t)child_changes <= 2 * acl_changes) {
         return -ENOTDIR;
     }
     int err = mount_read_number(path, "hasMode", &has_mode);
@@ -210,11 +214,13 @@ int mount_check_no_file_lock(const char *path)
     return entries > 0 ? -CTL_ELOCKED : err;
 }
 
+static int make_unless_file(const char *path, bool uses_umask);
+
 /* A locked file is not converted into a directory, because flock of that directory on another host
  * would not wait for the holder of the file's lock. */
-int mount_make_directory(const char *path)
+static int make_or_convert(const char *path, bool uses_umask)
 {
-    int err = mount_make_directory_unless_file(path);
+    int err = make_unless_file(path, uses_umask);
     if (err != -ENOTDIR) {
         return err;
     }
@@ -226,7 +232,7 @@ int mount_make_directory(const char *path)
     return err && err != -ENOTDIR ? err : mount_convert_idle_parent(path);
 }
 
-int mount_make_directory_unless_file(const char *path)
+static int make_unless_file(const char *path, bool uses_umask)
 {
     struct stat st;
     int err = mount_check(path);
@@ -240,13 +246,18 @@ int mount_make_directory_unless_file(const char *path)
         return -errno;
     }
     char *parent = files_parent(path);
-    err = mount_make_directory(parent);
+    err = make_or_convert(parent, uses_umask);
     free(parent);
     if (err) {
         return err;
     }
-    if (mkdir(path, 0777) != 0) {
-        return errno == EEXIST ? 0 : mount_undo_if_denied(path, -errno);
+    mode_t mask = uses_umask ? 0 : files_adopt_parent_mode(path);
+    err = mkdir(path, 0777) == 0 ? 0 : -errno;
+    if (!uses_umask) {
+        umask(mask);
+    }
+    if (err) {
+        return err == -EEXIST ? 0 : mount_undo_if_denied(path, err);
     }
     note_made(path, false);
     return 0;
@@ -264,13 +275,30 @@ int mount_make_lock_file(const char *path)
     if (err || lock_dir_len != 0) {
         return err;
     }
+    mode_t mask = files_adopt_parent_mode(path);
     int fd = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    umask(mask);
     if (fd < 0) {
         return errno == EEXIST || errno == EISDIR ? 0 : -errno;
     }
     close(fd);
     note_made(path, true);
     return 0;
+}
+
+int mount_make_directory(const char *path)
+{
+    return make_or_convert(path, false);
+}
+
+int mount_make_data_directory(const char *path)
+{
+    return make_or_convert(path, true);
+}
+
+int mount_make_directory_unless_file(const char *path)
+{
+    return make_unless_file(path, false);
 }
 
 const char *mount_control_name(void)
@@ -298,6 +326,15 @@ int mount_open_control(const char *dir, const char *kind, const char *name, int 
 }
 
 int mount_create_znode(const char *dir, const char *kind, const char *name, const struct buf *bytes)
+{
+    mode_t mask = files_adopt_mode(dir);
+    int fd = mount_create_data_znode(dir, kind, name, bytes);
+    umask(mask);
+    return fd;
+}
+
+int mount_create_data_znode(const char *dir, const char *kind, const char *name,
+                            const struct buf *bytes)
 {
     int fd = mount_open_control(dir, kind, name, O_RDWR | O_CREAT);
     int err = fd < 0 ? fd : files_write(fd, buf_head(bytes), buf_readable(bytes));

@@ -28,8 +28,12 @@ int mount_convert_idle_parent(const char *path);
  * `lock_dir=` are not detected. */
 int mount_check_no_file_lock(const char *path);
 /* Works like mkdir -p, but only on a zkfs mount. A file for which mount_is_idle_parent is true is
- * converted into a directory. If that file is locked, the result is -CTL_ELOCKED. */
+ * converted into a directory. If that file is locked, the result is -CTL_ELOCKED. A new directory
+ * gets the permissions of its parent (files_adopt_mode). */
 int mount_make_directory(const char *path);
+/* Works like mount_make_directory, but applies the umask, as a directory for the user's data
+ * needs. */
+int mount_make_data_directory(const char *path);
 /* Works like mount_make_directory, but never converts a file at the path itself into a directory.
  * Such a file gives -ENOTDIR. */
 int mount_make_directory_unless_file(const char *path);
@@ -60,9 +64,12 @@ const char *mount_control_name(void);
 int mount_open_control(const char *dir, const char *kind, const char *name, int flags);
 /* Creates a znode that contains `bytes`, by writing to DIR/.zk/KIND/NAME. Returns the open
  * descriptor of that control file, or -errno. An ephemeral znode lasts only while the descriptor is
- * open. */
+ * open. It gets the permissions of the directory (files_adopt_mode). */
 int mount_create_znode(const char *dir, const char *kind, const char *name,
                        const struct buf *bytes);
+/* Works like mount_create_znode, but applies the umask. */
+int mount_create_data_znode(const char *dir, const char *kind, const char *name,
+                            const struct buf *bytes);
 /* Returns true if the descriptor still keeps its znode alive, and belongs to the mount that `dir`
  * is now on. The descriptor may be -1. */
 bool mount_holds_znode(int fd, const char *dir);

@@ -18,7 +18,6 @@ enum { FAILED_EVENTS_MIN = 3 };
 const char *const audit_names[AUDIT_CHECK_COUNT] = {
     [AUDIT_SEPARATE_SERVERS] = "separate-servers",
     [AUDIT_OPEN_ACL] = "open-acl",
-    [AUDIT_IGNORED_MODES] = "ignored-modes",
     [AUDIT_POSIX_ON_APACHE] = "posix-on-apache",
     [AUDIT_OPEN_ZNODES] = "open-znodes",
     [AUDIT_UNUSABLE_SERVER] = "unusable-server",
@@ -60,12 +59,18 @@ bool audit_is_writable(const struct audit_input *in)
 
 static void check_open_acl(const struct audit_input *in, struct findings *f)
 {
-    if (audit_is_writable(in) && !audit_is_set(in, "embedded") &&
-        !audit_has_fact(in->facts, "acl")) {
+    if (!audit_is_writable(in) || audit_is_set(in, "embedded") ||
+        audit_has_fact(in->facts, "acl")) {
+        return;
+    }
+    if (audit_is_set(in, "open_top")) {
         findings_add(f, AUDIT_OPEN_ACL,
                      "add a login and acl=auth::cdrwa to the mount's options on every host, or "
                      "acl=world:anyone:cdrwa if clients without that login must use new files",
-                     "the mount has no acl=, so every client can read and change its new files");
+                     "the top directory is open and the mount has no acl=, so every client can "
+                     "read and change its new files");
+    } else if (!audit_is_set(in, "sample_done")) {
+        findings_skip(f, AUDIT_OPEN_ACL, AUDIT_NO_SAMPLE);
     }
 }
 
@@ -77,25 +82,6 @@ const char *audit_shown_path(const char *path)
 char *audit_describe_others(uint64_t count)
 {
     return count > 1 ? xasprintf(" (and %" PRIu64 " more in the sample)", count - 1) : xstrdup("");
-}
-
-static void check_ignored_modes(const struct audit_input *in, struct findings *f)
-{
-    uint64_t count = audit_number(in->facts, "exposed_count");
-    if (count > 0) {
-        char *path = audit_fact(in->facts, "exposed_path");
-        char *others = audit_describe_others(count);
-        findings_add(f, AUDIT_IGNORED_MODES,
-                     "add posix to the mount's options (on Apache's server, only with ro); stored "
-                     "modes then override gid= and umask=, so check the top directory's mode",
-                     "%s is stored as private, but other users of this host can read it%s",
-                     audit_shown_path(path), others);
-        free(others);
-        free(path);
-    } else if (audit_is_set(in, "allow_other") && !audit_is_set(in, "posix") &&
-               !audit_is_set(in, "sample_done")) {
-        findings_skip(f, AUDIT_IGNORED_MODES, AUDIT_NO_SAMPLE);
-    }
 }
 
 /* Returns true if the ACL must not be printed. A digest entry has the hash of a password, and users
@@ -194,7 +180,7 @@ static void check_posix_on_apache(const struct audit_input *in, struct findings 
     if (apache) {
         findings_add(f, AUDIT_POSIX_ON_APACHE,
                      "add ro to the mount's options, or replace the server with zkserver; you "
-                     "can also remove posix, but the mount then ignores private modes",
+                     "can also remove posix, which private files do not need",
                      "%s is Apache's server, and the modes that this mount stores can keep it "
                      "from restarting",
                      apache);
@@ -433,7 +419,6 @@ void audit_run(const struct audit_input *in, struct findings *f)
 {
     check_request_timeout(in, f);
     check_open_acl(in, f);
-    check_ignored_modes(in, f);
     check_posix_on_apache(in, f);
     check_open_znodes(in, f);
     check_servers(in, f);

@@ -64,8 +64,8 @@ static bool lists_path(const char *paths, const char *path)
 static void describe_restriction(struct buf *text, const char *paths, bool needs_root)
 {
     if (lists_path(paths, "/zookeeper")) {
-        buf_append_str(text, "if mounts will use posix, start a writable one beforehand, which "
-                             "creates /zookeeper/zkfs for its ACL pins; ");
+        buf_append_str(text, "first create /zookeeper/zkfs, where mounts pin the ACLs of private "
+                             "files; ");
     }
     buf_printf(text,
                "only if every client that changes those znodes%s has %s, run zkcli with that login "
@@ -124,13 +124,12 @@ static bool has_acl_entry(const struct audit_input *in, const char *start)
     return is_found;
 }
 
-/* Returns true if a sampled znode could cause the finding open-znodes or ignored-modes. */
+/* Returns true if a sampled znode could cause the finding open-znodes. */
 static bool depends_on_sample(const struct audit_input *in)
 {
     bool is_restricted =
         audit_has_fact(in->facts, "acl") && !has_acl_entry(in, "world:anyone:cdrwa");
-    bool ignores_modes = audit_is_set(in, "allow_other") && !audit_is_set(in, "posix");
-    return (audit_is_writable(in) && is_restricted) || ignores_modes;
+    return audit_is_writable(in) && is_restricted;
 }
 
 /* Reports a sample of znodes that is empty, or that has skipped a directory which is too large to

@@ -12,7 +12,6 @@ struct fusefs_options;
 
 /* The previous daemon's options, as far as they can conflict with those of the new daemon. */
 struct mount_predecessor {
-    bool has_posix;
     bool has_other_acl; /* the previous daemon's option `acl=` differs from the new daemon's */
     int session_timeout_ms;
     int max_data;

@@ -264,16 +264,11 @@ int fusefs_connect(struct fusefs *fs, int timeout_ms)
     return err;
 }
 
-enum fusefs_root fusefs_classify_root(struct fusefs *fs, int timeout_ms)
+bool fusefs_is_root_open(struct fusefs *fs, int timeout_ms)
 {
     struct answer a = { 0 };
-    if (run_probe(fs->zkc, ask_root_acl, fs->stop_fd, timeout_ms, &a) != 0 || a.rc != ZOK) {
-        return FUSEFS_ROOT_OTHER;
-    }
-    if (!(a.world_perms & ZOO_PERM_READ)) {
-        return FUSEFS_ROOT_PRIVATE;
-    }
-    return a.world_perms & ZOO_PERM_DELETE ? FUSEFS_ROOT_OPEN : FUSEFS_ROOT_OTHER;
+    return run_probe(fs->zkc, ask_root_acl, fs->stop_fd, timeout_ms, &a) == 0 && a.rc == ZOK &&
+           (a.world_perms & ZOO_PERM_READ) && (a.world_perms & ZOO_PERM_DELETE);
 }
 
 bool fusefs_use_disk_cache(struct fusefs *fs)

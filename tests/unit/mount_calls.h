@@ -41,7 +41,6 @@ static inline int set_up(void **state)
     answer_acl("acl /f", &old);
     answer_names("names /f", &old, "");
     call((struct op){ .kind = OP_GETATTR, .ino = FUSE_ROOT_ID });
-    answer_acl("acl /", &root_stat);
     file = look_up(FUSE_ROOT_ID, "f");
     return 0;
 }

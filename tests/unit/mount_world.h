@@ -29,6 +29,7 @@
 #include "fusefs/core/read/quota.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/step/action.h"
+#include "fusefs/core/step/new_acl.h"
 #include "fusefs/core/tree/listing.h"
 
 enum { NO_REPLY = -1, THREAD = 4711 };
@@ -344,10 +345,12 @@ static inline int world_begin(void **state)
                                             .is_privileged = true,
                                             .logs_calls = true,
                                             .seed = 7 });
+    core->cache.table.root->dir.inheritance = &inheritance_open;
     session = (struct zkc_state){ .is_connected = true, .id = 1 };
     now_ms = 10000;
     memset(query_results, 0, sizeof(query_results));
     query_results[PROC_QUERY_REPLACER] = query_results[PROC_QUERY_OFFSET] = -1;
+    query_results[PROC_QUERY_ACCESS] = PROC_QUERY_UNKNOWN;
     query_results[PROC_QUERY_HAS_WRITER] = WRITER_OTHER;
     reply = NO_REPLY;
     reply_failure = 0;

@@ -28,10 +28,13 @@ def list_parents(path: str) -> list[str]:
     return [path[:end] for end in range(1, len(path)) if path[end] == "/"]
 
 
-def list_top_znodes(subtree: str) -> list[dict[str, Any]]:
+def list_top_znodes(subtree: str, has_writers: bool) -> list[dict[str, Any]]:
     """The administrator sets these. With an open /zookeeper/quota, any client could stop all publishing."""
+    # Mounts pin the ACLs of private files, so that Apache's server can load its snapshots.
+    pins = {**CLOSED, "publisher": "c", **({"writer": "c"} if has_writers else {})}
     return [
         *(znode(path, CLOSED, "set") for path in ("/", "/zookeeper", "/zookeeper/quota")),
+        znode("/zookeeper/zkfs", pins, "set"),
         *(znode(path, CLOSED, "keep") for path in list_parents(subtree)),
         znode(subtree, PUBLISHED, "keep", is_directory=False),
     ]

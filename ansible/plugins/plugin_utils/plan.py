@@ -255,10 +255,11 @@ def plan_tree(survey: Survey, secrets: Secrets, requests: dict[str, Any]) -> dic
     has_ca = not shared.servers or bool(secrets.authority.list_trusted())
     has_certificate = not shared.servers or publisher in requests or bool(secrets.host_pems.get(publisher))
     groups = [follow.group for host in survey.hosts for follow in host.follows]
+    has_writers = any("writer" in host.mounts for host in survey.hosts)
     return {
         "subtree": shared.subtree,
-        "top_znodes": layout.list_top_znodes(shared.subtree),
-        "subtree_znodes": layout.list_subtree_znodes(shared.subtree, groups, any("writer" in host.mounts for host in survey.hosts)),
+        "top_znodes": layout.list_top_znodes(shared.subtree, has_writers),
+        "subtree_znodes": layout.list_subtree_znodes(shared.subtree, groups, has_writers),
         "publisher": publisher,
         "publisher_connection": format_connection("publisher", shared.tls, has_ca, has_certificate),
     }

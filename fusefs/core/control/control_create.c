@@ -20,6 +20,7 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/action.h"
 #include "fusefs/core/step/denial_log.h"
+#include "fusefs/core/step/new_acl.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/cache.h"
@@ -357,10 +358,11 @@ int64_t control_session(enum inode_kind kind, const struct inode *node)
     return is_ephemeral(kind) ? node->stat.ephemeralOwner : 0;
 }
 
-size_t control_create_acl_bytes(const struct core *core)
+size_t control_create_acl_bytes(const struct core *core, const struct inode *made)
 {
-    return deferred_create_acl_bytes(core->new_acl) +
-           (core->options->posix ? METADATA_ENTRY_BYTES : 0);
+    bool has_metadata = core->options->posix || made->metadata.stored.state == METADATA_VALID;
+    return deferred_create_acl_bytes(new_acl_usual(core, made->path)) +
+           (has_metadata ? METADATA_ENTRY_BYTES : 0);
 }
 
 static int create_mode(enum inode_kind kind)

@@ -92,7 +92,7 @@ int64_t control_session(enum inode_kind kind, const struct inode *node);
 
 /* Returns the number of bytes that the ACL occupies in a create request. The value in that request
  * must be smaller by the same amount. */
-size_t control_create_acl_bytes(const struct core *core);
+size_t control_create_acl_bytes(const struct core *core, const struct inode *made);
 
 /* Returns true if this kind creates sequential znodes, to whose names ZooKeeper appends a
  * number. */

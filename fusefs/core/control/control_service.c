@@ -279,7 +279,7 @@ static void on_fetched(void *arg, int rc)
 /* Returns the reason why the znode must not be recreated, or NULL if it may be recreated. */
 static const char *find_obstacle(const struct service *s, const struct handle *h)
 {
-    size_t bytes = (s->value ? s->value->len : 0) + control_create_acl_bytes(s->core);
+    size_t bytes = (s->value ? s->value->len : 0) + control_create_acl_bytes(s->core, s->made);
     if (!control_service_had_znode(h)) {
         return NULL;
     }

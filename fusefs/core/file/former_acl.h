@@ -4,13 +4,13 @@
 
 /*
  * This module lets a file name keep its ACL when the file is replaced. When this mount deletes or
- * renames a znode whose ACL denies something that the option acl= grants, the mount remembers that
- * ACL. The next znode that the mount creates under the same name gets the remembered ACL, or else
- * the create fails. A new file with an ACL of its own may keep that ACL instead (former_acl_apply).
- * As a result, a program that replaces a file with two calls does not widen access to it by
- * accident, whichever program it is and however long it takes.
+ * renames a znode whose ACL denies something that a new znode there would grant (new_acl.h), the
+ * mount remembers that ACL. The next znode that the mount creates under the same name gets the
+ * remembered ACL, or else the create fails. A new file with an ACL of its own may keep that ACL
+ * instead (former_acl_apply). As a result, a program that replaces a file with two calls does not
+ * widen access to it by accident, whichever program it is and however long it takes.
  *
- * If the mount may not change the ACL, or if the ACL also grants more than the option does, the
+ * If the mount may not change the ACL, or if the ACL also grants more than the usual one does, the
  * remembered ACL applies only to the process that removed the file. This is because rm must remain
  * a way to get rid of such an ACL. A caller that cannot be identified counts as that process
  * (ops/create_acl.c).
@@ -95,8 +95,8 @@ bool former_acl_can_be_kept(const struct former_acl *former);
 int former_acl_refuse(struct core *core, const char *path);
 
 /* Gives a znode that is about to be created at path the remembered ACL of the removed file with
- * that path, by replacing the grants in *acl. An empty *acl stands for the ACL from the option
- * acl=. An *acl that differs from that option's ACL is left unchanged if the remembered ACL would
+ * that path, by replacing the grants in *acl. An empty *acl stands for the usual ACL of
+ * a new znode. An *acl that differs from that ACL is left unchanged if the remembered ACL would
  * allow more, or could not be read. Returns ZOK, ZNOAUTH or ZKC_NO_MEMORY. */
 int former_acl_apply(struct core *core, const char *path, struct ACL_vector *acl);
 

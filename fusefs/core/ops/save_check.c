@@ -4,7 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "client/base/acl_metadata.h"
+#include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
 #include "client/base/errno_map.h"
 #include "common/try_alloc.h"
@@ -17,11 +20,13 @@
 #include "fusefs/core/file/failed_save.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/posix.h"
 #include "fusefs/core/ops/deferred_op.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/quota.h"
+#include "fusefs/core/step/new_acl.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
@@ -34,7 +39,8 @@ struct question {
     struct inode *node; /* the znode whose ACL decides: the file, or the directory of a new one */
     int perm;           /* ZOO_PERM_WRITE, or ZOO_PERM_CREATE for a new file */
     size_t size;
-    struct handle *handle; /* NULL for an open */
+    struct handle *handle;    /* NULL for an open */
+    struct metadata metadata; /* of a new file */
 };
 
 struct check {
@@ -47,12 +53,30 @@ struct check {
     struct quota_room room;
     unsigned quota_changes; /* zkc_state.quota_changes when the room was asked for */
     int64_t fits;           /* the largest size for which the answer holds */
+    struct ACL_vector acl;  /* owned; the ACL of the trial, if it has metadata */
     char *zeros;            /* owned; the data of the trial */
 };
 
 static bool is_granted(const struct question *q)
 {
     return q->node->perms_known && (q->node->perms & (unsigned)q->perm);
+}
+
+/* The parts of a new znode's ACL that some servers reject, as bits of core.accepted_acls. */
+enum { DOUBT_SCHEME = 1, DOUBT_MODE = 2 };
+
+/* Returns those parts of a new file's ACL that no trial has shown to be valid. A mode needs the
+ * scheme digest, which the session itself tests on a mount with the option posix. */
+static unsigned find_doubts(const struct core *core, const struct question *q)
+{
+    unsigned doubts = q->metadata.state == METADATA_VALID && !core->options->posix ? DOUBT_MODE : 0;
+    for (int i = 0; q->perm == ZOO_PERM_CREATE && i < core->new_acl->count; i++) {
+        const char *scheme = core->new_acl->data[i].id.scheme;
+        bool is_basic = strcmp(scheme, "world") == 0 || strcmp(scheme, "auth") == 0 ||
+                        strcmp(scheme, "digest") == 0;
+        doubts |= is_basic ? 0 : DOUBT_SCHEME;
+    }
+    return doubts & ~core->accepted_acls;
 }
 
 static void confirm(struct handle *h, int64_t fits)
@@ -115,6 +139,7 @@ static void check_end(struct check *c, int err)
     deferred_op_resume(deferred);
     handle_unref(h);
     core_unref(core, c->asked.node);
+    acl_free(&c->acl);
     free(c->zeros);
     free(c->path);
     free(c);
@@ -125,11 +150,13 @@ static void check_end(struct check *c, int err)
 static void on_tried(void *arg, const struct zkc_result *result)
 {
     struct check *c = arg;
+    struct core *core = c->deferred->r.core;
     struct inode *node = c->asked.node;
     /* Only the first operation matters. The second always fails, if need be with ZNOAUTH. */
     bool has_results = result->rc == ZNOAUTH && result->results;
     int err = errno_from_zk(has_results ? result->results[0].err : result->rc);
-    if (err != EACCES && err != EDQUOT && !is_outage(err)) {
+    if (err != EACCES && err != EDQUOT && result->rc != ZINVALIDACL && !is_outage(err)) {
+        core->accepted_acls |= find_doubts(core, &c->asked);
         inode_need_local(node)->tried_acls = (int64_t)node->stat.aversion + 1;
         err = 0;
     }
@@ -140,9 +167,14 @@ static void try_change(struct check *c, size_t size)
 {
     struct core *core = c->deferred->r.core;
     bool creates = c->asked.perm == ZOO_PERM_CREATE;
+    const struct ACL_vector *acl = new_acl_usual(core, c->path);
+    if (c->asked.metadata.state == METADATA_VALID &&
+        acl_with_metadata(acl, &c->asked.metadata, &c->acl) == 0) {
+        acl = &c->acl;
+    }
     size_t limit = core_value_limit(core, c->path);
     size_t used = MULTI_OVERHEAD_BYTES + core_path_bytes(core, c->path) +
-                  (creates ? deferred_create_acl_bytes(core->new_acl) : 0);
+                  (creates ? deferred_create_acl_bytes(acl) : 0);
     limit = limit > used ? limit - used : 0;
     size = size < limit ? size : limit;
     c->zeros = try_calloc(1, size + 1);
@@ -155,6 +187,7 @@ static void try_change(struct check *c, size_t size)
           .path = c->path,
           .data = c->zeros,
           .len = (int)size,
+          .acl = c->acl.count > 0 ? &c->acl : NULL,
           .version = -1 },
         { .type = ZKC_STEP_CHECK, .path = c->path, .len = -1, .version = INT32_MAX },
     };
@@ -220,7 +253,7 @@ static void decide(struct check *c)
     }
     if (!err && may_exceed_quota(c)) {
         try_change(c, c->asked.size);
-    } else if (!err && is_grant_uncertain(c)) {
+    } else if (!err && (is_grant_uncertain(c) || find_doubts(c->deferred->r.core, &c->asked))) {
         try_change(c, 0);
     } else {
         check_end(c, err);
@@ -264,7 +297,7 @@ static bool has_recent_answer(const struct core *core, const struct question *q,
     /* After a refused write, the cached ACL is unreliable until it has been read again. */
     return !is_append && confirmed_ms > 0 && core->now.ms - confirmed_ms < REUSE_MS &&
            core->session.is_connected && is_granted(q) && !fetch_is_reading_perms(q->node) &&
-           quota_is_ruled_out(core, path);
+           quota_is_ruled_out(core, path) && !find_doubts(core, q);
 }
 
 static bool defers(struct request *r, const struct op *op, struct question q, const char *path)
@@ -297,13 +330,17 @@ static bool defers(struct request *r, const struct op *op, struct question q, co
 bool save_check_defers_open(struct request *r, const struct op *op, struct inode *node)
 {
     size_t size = op->file.flags & O_TRUNC ? 0 : (size_t)node->stat.dataLength;
-    return defers(r, op, (struct question){ node, ZOO_PERM_WRITE, size, NULL }, node->path);
+    return defers(r, op, (struct question){ .node = node, .perm = ZOO_PERM_WRITE, .size = size },
+                  node->path);
 }
 
 bool save_check_defers_create(struct request *r, const struct op *op, struct inode *dir)
 {
     char *path = name_join(dir->path, op->name);
-    bool is_deferred = defers(r, op, (struct question){ dir, ZOO_PERM_CREATE, 0, NULL }, path);
+    const struct question q = { .node = dir,
+                                .perm = ZOO_PERM_CREATE,
+                                .metadata = posix_for_new(r->core, op, dir) };
+    bool is_deferred = defers(r, op, q, path);
     free(path);
     return is_deferred;
 }
@@ -341,7 +378,7 @@ bool save_check_defers_change(struct request *r, const struct op *op, struct han
     if (is_covered || is_exempt(h, op, size)) {
         return false;
     }
-    struct question q = { h->node, ZOO_PERM_WRITE, size, h };
+    struct question q = { .node = h->node, .perm = ZOO_PERM_WRITE, .size = size, .handle = h };
     if (memfile_is_new(h->inode)) {
         q.node = h->inode->parent;
         q.perm = ZOO_PERM_CREATE;

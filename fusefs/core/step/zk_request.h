@@ -44,7 +44,8 @@ void zk_request_set(struct core *core, const char *path, const void *data, int l
                     struct request *requester, zkc_done_fn done, void *arg);
 void zk_request_set_acl(struct core *core, const char *path, const struct ACL_vector *acl,
                         int version, struct request *requester, zkc_done_fn done, void *arg);
-/* Creates a persistent znode with the mount's default ACL for new znodes. */
+/* Creates a persistent znode with the ACL that new_acl.h gives it. If that ACL is hidden, the
+ * result of any create is ZNOAUTH. */
 void zk_request_create(struct core *core, const char *path, const void *data, int len,
                        struct request *requester, zkc_done_fn done, void *arg);
 /* Creates a znode with any ZooKeeper create mode. If metadata is given and valid, it is added to
@@ -52,12 +53,13 @@ void zk_request_create(struct core *core, const char *path, const void *data, in
 void zk_request_create_mode(struct core *core, const char *path, const void *data, int len,
                             const struct metadata *metadata, int mode, int64_t ttl_ms,
                             struct request *requester, zkc_done_fn done, void *arg);
-/* Creates a persistent znode with this ACL. */
+/* Creates a persistent znode with this ACL, or like zk_request_create if acl is NULL. */
 void zk_request_create_with_acl(struct core *core, const char *path, const void *data, int len,
                                 const struct ACL_vector *acl, struct request *requester,
                                 zkc_done_fn done, void *arg);
 void zk_request_delete(struct core *core, const char *path, int version, struct request *requester,
                        zkc_done_fn done, void *arg);
+/* The creates without an ACL must be in one directory, unless the multi deletes them again. */
 void zk_request_multi(struct core *core, const struct zkc_step *steps, int count,
                       struct request *requester, zkc_done_fn done, void *arg);
 

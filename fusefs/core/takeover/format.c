@@ -203,6 +203,21 @@ static void format_kernel(struct record *r, struct inode_kernel *kernel)
     }
 }
 
+static void format_asked_owner(struct record *r, struct inode *inode)
+{
+    const struct inode_local_writes *local = inode_local(inode);
+    if (record_number(r, local->has_asked_owner)) {
+        uint32_t uid = (uint32_t)record_number(r, local->asked_uid);
+        uint32_t gid = (uint32_t)record_number(r, local->asked_gid);
+        if (!r->log) {
+            struct inode_local_writes *restored = inode_need_local(inode);
+            restored->has_asked_owner = true;
+            restored->asked_uid = uid;
+            restored->asked_gid = gid;
+        }
+    }
+}
+
 void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
 {
     FIELD(inode->st_ino);
@@ -282,6 +297,8 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     if (finish != FINISH_NONE && !r->log) {
         inode_need_local(inode)->finish = finish == FINISH_LEFT ? FINISH_LEFT : FINISH_DUE;
     }
+    FIELD(inode->metadata.changes);
+    format_asked_owner(r, inode);
 }
 
 /* ---- open files ------------------------------------------------------------------------------ */
@@ -406,6 +423,9 @@ void format_file(struct record *r, struct handle *h)
         format_check(r, &h->writer);
         FIELD(h->writer.has_base);
     }
+    FIELD(h->opener.mode_changes);
+    FIELD(h->opener.is_shut_out);
+    FIELD(h->opener.allowed_mzxid);
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

@@ -41,7 +41,7 @@ struct node_head {
     unsigned undelivered; /* the inode's pending notifications; see notify_undelivered */
     bool has_times;
     bool has_memfile;
-    const char *acl;  /* the ACL of an in-memory file as text, or NULL */
+    const char *acl;  /* as text: the ACL of an in-memory file or a directory, or NULL */
     int create_flags; /* for a new file, the flags of the open(2) that created it */
     bool is_create_sent;
     /* The id of the RECORD_VALUE with the znode's data, or 0. The data of an open or deleted file

@@ -31,6 +31,7 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/ops/ops.h"
 #include "fusefs/core/read/background.h"
+#include "fusefs/core/read/inherit.h"
 #include "fusefs/core/read/refetch.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/step/action.h"
@@ -112,6 +113,26 @@ static void build_memfile(struct restore *x, const struct saved_object *o, struc
     inode->perms = PERMS_ALL;
 }
 
+static void build_inheritance(struct core *core, struct inode *dir, const char *text)
+{
+    struct ACL_vector acl = { 0, NULL };
+    if (acl_parse(text, strlen(text), &acl) == 0) {
+        inherit_learn(core, dir, &acl);
+    }
+    acl_free(&acl);
+}
+
+/* The previous daemon may not have read the modes. Its files keep the default that it has shown,
+ * instead of mode 0, until their ACLs have been read. A directory's ACL is read anyway. */
+static void assume_default_mode(struct inode *inode)
+{
+    if (inode_is_znode(inode) && inode->stat_known &&
+        inode->metadata.stored.state == METADATA_UNKNOWN) {
+        inode->metadata.stored = (struct metadata){ .state = METADATA_NONE };
+        inode->perms_known = inode->perms_known && inode->kind == INODE_DIR;
+    }
+}
+
 static struct inode *add_inode(struct core *core, struct inode *parent, uint64_t ino,
                                const struct node_head *head)
 {
@@ -165,6 +186,11 @@ static void build_node(struct restore *x, struct saved_object *o)
     format_node(&r, inode, &o->poll_state);
     if (inode->memfile) {
         build_memfile(x, o, inode, head.acl);
+    } else if (head.acl) {
+        build_inheritance(x->core, inode, head.acl);
+    }
+    if (!x->core->options->posix) {
+        assume_default_mode(inode);
     }
     /* If this daemon has different credentials than the previous one, do not put the saved value of
      * an existing znode into the cache. An open file still has its own reference to its value. The

@@ -23,6 +23,7 @@
 #include "fusefs/core/ops/dir_handle.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/refetch.h"
+#include "fusefs/core/step/new_acl.h"
 #include "fusefs/core/takeover/format.h"
 #include "fusefs/core/takeover/takeover.h"
 #include "fusefs/core/tree/listing.h"
@@ -144,6 +145,18 @@ static void mark_placeholders(struct inode *dir)
     }
 }
 
+/* Returns the text of a directory's ACL, which the files in memory will inherit. `text` owns it. */
+static const char *print_grants(const struct inheritance *known, struct buf *text)
+{
+    const struct ACL_vector *acl =
+        known == &inheritance_open ? &ZOO_OPEN_ACL_UNSAFE : &known->grants;
+    if (acl->count == 0 || acl_print(acl, text) != 0) {
+        return NULL;
+    }
+    buf_append(text, "", 1);
+    return (const char *)buf_head(text);
+}
+
 static void save_node(struct core *core, struct record_log *log, struct dirty_mark *mark)
 {
     struct inode *inode = list_entry(mark, struct inode, dirty);
@@ -190,6 +203,8 @@ static void save_node(struct core *core, struct record_log *log, struct dirty_ma
     head.value = save_value(core, log, is_in_use ? inode->value : NULL);
     if (inode->memfile) {
         save_memfile(log, inode->memfile, &head, &acl);
+    } else if (inode->kind == INODE_DIR && inode->dir.inheritance) {
+        head.acl = print_grants(inode->dir.inheritance, &acl);
     }
     struct record r = record_begin(log, RECORD_NODE, inode->ino);
     format_node_head(&r, &head);

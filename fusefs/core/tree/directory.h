@@ -11,6 +11,7 @@
 #include "fusefs/core/tree/dir_summary.h"
 #include "fusefs/core/tree/watch_state.h"
 
+struct inheritance;
 struct inode;
 struct listing;
 struct listing_delta;
@@ -59,6 +60,7 @@ struct inode_directory {
      * directory's mode or owner, or 0 if that has not happened; see file/access.h. */
     int64_t mode_changed_us;
     struct listing_delta *delta; /* owned; changes since the last listing, or NULL if unknown */
+    const struct inheritance *inheritance; /* owned; NULL if unknown; see step/new_acl.h */
     struct dir_summary summary;
     struct deletion_record deletions;
     struct child_watch child_watch;

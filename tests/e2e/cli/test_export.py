@@ -238,6 +238,8 @@ def test_create_with_parents_and_readable_metadata(zkcli, zk):
     assert zk.get("/a/b")[0] is None and zk.get("/a/b/c")[0] == b"v"
     assert zkcli("create", "-p", "/a/b/c")[0] == FAILED
     assert zkcli("create", "-ps", "/a/b/d/e/")[:2] == (OK, "Created /a/b/d/e/0000000000\n")
+    assert zkcli("create", "-p", "/closed/sub/f", "v", "ip:127.0.0.1:r")[0] == OK
+    assert [zkcli("getAcl", path)[1].split() for path in ("/closed", "/closed/sub/f")] == [["'ip,'127.0.0.1", ":", perms] for perms in ("cdr", "r")]
     zk.create("/e", ephemeral=True)
     assert zkcli("create", "-p", "/e/f/g")[2].startswith("Ephemerals cannot have children: /e/f\n")
 

@@ -77,7 +77,7 @@ def test_open_acl_in_text_and_ignored(bench, ctl, mount_with):
     done = ctl.run(*CHECK, "mnt/dir")
     assert done.returncode == 1
     assert re.fullmatch(r"mnt/dir: open-acl: .*\n    remedy: .*\nmnt/dir: 1 finding; zkfs \S+; sampled 2 znodes\n", done.stdout)
-    accepted = check(bench, mount, "--ignore", "one-server", "--ignore=no-events,open-acl")
+    accepted = check(bench, mount, "--ignore", "one-server", "--ignore=no-events,ignored-modes,open-acl")
     assert (accepted["found"], [finding["name"] for finding in accepted["ignored"]]) == ({}, ["open-acl"])
     bench.run([ZKFS, mount.hosts, mount.path, "-o", "remount,ro"])
     assert found(bench, mount) == {}
@@ -100,19 +100,6 @@ def test_open_znodes_end_with_the_printed_command(bench, server, zk, login, moun
     assert name == "open-znodes" and "every client can change it's # old:" in text
     bench.sh(f"{zkcli} {text.split('`')[1]}")
     assert found(bench, mount) == {}
-
-
-def test_ignored_modes(bench, zk, mount_with):
-    writer = mount_with(OPEN, "posix", "allow_other", name="writer")
-    reader = mount_with("ro", "allow_other")
-    bench.sh("umask 022; mkdir tls; echo public >tls/cert; ln -s cert tls/link; echo unreadable >tls/other", cwd=writer.path)
-    os.chmod(writer / "tls/other", 0o600)
-    os.setxattr(writer / "tls/other", "user.zk.acl", b"ip:10.9.9.9:cdrwa")
-    assert found(bench, reader) == {}
-    assert "permission denied" not in reader.process.log()
-    bench.sh("umask 077; echo private >tls/key", cwd=writer.path)
-    assert found(bench, reader)["ignored-modes"].startswith("tls/key is stored as private, but other users of this host can read it:")
-    assert found(bench, writer) == found(bench, mount_with("ro", "allow_other", "umask=077", name="masked")) == {}
 
 
 @pytest.mark.apache_ci
@@ -280,13 +267,14 @@ def test_cost_does_not_depend_on_the_tree(bench, server, zk, mount_with, width, 
         paths += level
     with server.raw() as conn:
         create_all(conn, paths)
-    zk.set_acls("/app/small/f", [make_acl("world", "anyone", read=True), make_acl("digest", "zkfs1;mode=0600;uid=0;gid=0:-")])
-    mount = mount_with("ro", "allow_other", hosts=f"{server.hosts}/app")
+    for path in "/app", "/app/wide", "/app/small":  # so that with the width 1500, only small/f is open in the sample
+        zk.set_acls(path, [make_acl("world", "anyone", read=True), make_acl("ip", "127.0.0.1", all=True)])
+    mount = mount_with("acl=ip:127.0.0.1:cdrwa", hosts=f"{server.hosts}/app")
     os.listdir(mount.path)
     mount.sync()
     before, watches = count_requests(mount), mount.stats()["zkfs_data_watches"]
     result = check(bench, mount)
-    assert result["found"]["ignored-modes"].startswith("small/f ") and "skipped" in result["scope"]
+    assert "open-znodes" in result["found"] and "skipped" in result["scope"]
     sampled = int(re.search(r"sampled (\d+)", result["scope"])[1])
     assert sampled == {1500: 4, 900: 500, 12: 500, 1: 18}[width]
     mount.sync()
@@ -295,7 +283,6 @@ def test_cost_does_not_depend_on_the_tree(bench, server, zk, mount_with, width, 
 
 def test_options_of_the_guide(bench, server, login, new_mount):
     page = (REPO / "docs/mount/deploy.md").read_text().replace("gid=GID", "gid=990")
-    bench.expect_log("ignoring mode 0600 path=/q/item-")  # enqueue keeps an item private unless every user can read its source
     lines = [re.search(pattern, page, re.M)[1] for pattern in (r"^\S+ +/mnt/zk +fuse\.zkfs +(\S+)", r"^ZKFS_OPTIONS=(.*)")]
     bench.sh(f"{ZKCLI} -server {server.hosts} -o {login} create /app '' auth::cdrwa")
     for number, line in enumerate(lines):

@@ -38,9 +38,3 @@ def test_lock_below_a_locked_parent_admits_a_second_holder(bench, ctl, new_mount
         assert is_locked(here / "job")
         assert ctl.run("lock", here / "job/below", "--nonblock", "--", "true").returncode == 0
         assert ctl.run("lock", here / "job", "--nonblock", "--", "true").returncode == 0
-
-
-def test_private_file_is_open_to_every_client_if_the_mount_has_no_acl(bench, new_mount, zk):
-    new_mount(options=["posix"])
-    bench.sh("umask 077; printf secret >mnt/key")
-    assert zk.get("/key")[0] == b"secret"

@@ -50,10 +50,15 @@ def test_other_files_are_refused_with_advice(ctl, new_mount, zk):
 
 
 def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
-    """With -o posix, a chmod creates and deletes a child."""
+    """A chmod that is stored creates and deletes a child."""
     make_idle_parent(zk, "/described", b"the shop's instances")
     make_idle_parent(zk, "/protected", b"{}")
     zk.set_acls("/protected", zk.get_acls("/protected")[0])
+    zk.delete(zk.create("/protected/second"))
+    plain = new_mount("plain")
+    plain.write("reopened", b"value")
+    for mode in 0o600, 0o644:
+        (plain / "reopened").chmod(mode)
     mount = new_mount(options=["posix"])
     for name, value in ("conf", b"value"), ("job.lock", b""):
         mount.write(name, value)
@@ -72,7 +77,7 @@ def test_file_with_a_stored_mode_is_no_parent(ctl, new_mount, zk):
     mount = new_mount("later", options=["posix"])
     assert [os.getxattr(mount / name, "user.zk.hasMode") for name in ("conf", "described")] == [b"1", b"0"]
     assert "user.zk.hasMode" not in os.listxattr(mount / "conf")
-    expected = dict.fromkeys(["conf", "job.lock", "imported", "script", "owned", "chowned", "made"], 69) | {"described": 0, "protected": 0}
+    expected = dict.fromkeys(["conf", "job.lock", "imported", "script", "owned", "chowned", "made", "reopened"], 69) | {"described": 0, "protected": 0}
     assert {name: ctl.run("enqueue", mount / name, stdin="x").returncode for name in expected} == expected
 
 

@@ -190,7 +190,7 @@ def test_deleted_directory_does_not_return_less_protected(ctl, new_mount, zk, mo
         (mount / name).mkdir(mode)
         os.setxattr(mount / name, "user.zk.acl", acl.encode())
 
-    mount = new_mount(options=["posix"])
+    mount = new_mount(options=["posix", "acl=world:anyone:cdrwa"])
     words = [mount / "app/etc/conf", "--history", mount / "vault/history"]
     create_private("app")
     create_private("vault")
@@ -198,7 +198,7 @@ def test_deleted_directory_does_not_return_less_protected(ctl, new_mount, zk, mo
     zk.delete("/app", recursive=True)
     undo = ["publish", mount / "vault/history/1", *words]
     done = ctl.run(*undo)
-    assert done.returncode == 69 and f"less protected than {mount / 'vault'};" in done.stderr and not zk.exists("/app")
+    assert done.returncode == 69 and f"less protected than {mount / 'vault'}" in done.stderr and not zk.exists("/app")
     create_private("app")
     assert ctl.run(*undo).returncode == 0 and zk.get("/app/etc/conf")[0] == b"secret"
 
@@ -256,7 +256,7 @@ def test_copy_is_private_if_its_group_cannot_be_kept(bench, new_mount):
 
 
 def test_history_that_would_expose_a_value_is_refused(ctl, new_mount, zk):
-    posix, plain = new_mount(options=["posix"]), new_mount("plain", options=["umask=077"])
+    posix, plain = new_mount(options=["posix"]), new_mount("plain", options=["umask=077", "acl=world:anyone:cdrwa"])
     zk.create("/acl", None, acl=[make_acl("ip", "127.0.0.1", all=True)])
     (posix / "mode").mkdir(0o700)
     for mount, name in (plain, "acl"), (posix, "mode"), (plain, "mode"):

@@ -47,8 +47,9 @@ def test_save_just_before_the_store_is_not_lost(tap, bench, ctl, tapped, zk, old
     assert states_of(zk) == ["found", "dropped", "found", "dropped", "found", "stored"] and zk.get("/history/5")[0] == b"again"
 
 
-def test_new_file_is_not_deleted_after_a_refusal(ctl, mount, zk):
+def test_new_file_is_not_deleted_after_a_refusal(ctl, new_mount, zk):
     """The delete could remove another writer's save."""
+    mount = new_mount(options=["acl=world:anyone:cdrwa"])
     zk.create("/private", None, acl=[make_acl("ip", "127.0.0.1", all=True)])
     done = ctl.run("publish", "-", mount / "private/conf", "--history", mount / "history", stdin="new")
     assert done.returncode == 69 and "the new value is stored" in done.stderr and zk.get("/private/conf")[0] == b"new"

@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Limits that an ensemble shares with Apache's server, and faults of that server. Each test asserts the result of which the manual warns."""
-import os
-import re
 import shutil
 
 import pytest
 
 from harness.members import THREE
-from harness.mounts import Mount
 from harness.site import DATA, Site
 
 pytestmark = pytest.mark.long("documented limits")
@@ -58,22 +55,6 @@ def assert_restart_needs(server, maxbuffer):
     assert "Unreasonable length" in server.process.log()
     server.jvm[-1] = f"-Djute.maxbuffer={maxbuffer}"
     server.start()
-
-
-@pytest.mark.apache
-def test_apache_cannot_restart_after_a_large_update(bench, apache):
-    advice = r"WARN +zkc a write of path=\S+ needs jute.maxbuffer=.*\b(\d+)"
-    bench.expect_log(advice)
-    login = bench.path("login")
-    login.touch(0o600)
-    login.write_text(f"digest:{'u' * 500}:secret\n")
-    mount = Mount(bench, apache.hosts, options=[f"auth_file={login}", "acl=auth::cdrwa", f"max_data={MAXBUFFER}"]).start()
-    with open(mount / ".zk/update", "wb", buffering=0) as update:
-        update.write(b"zkfs-update 1\n%send 100\n" % b"".join(b"create 0644 0 %d\n\n" % number for number in range(100)))
-        os.fsync(update)
-    mount.close()
-    assert_restart_needs(apache, re.search(advice, mount.process.log())[1])
-    assert "99" in apache.client().get_children("/")
 
 
 @pytest.mark.apache

@@ -21,8 +21,6 @@ class ConfinedMount(Mount):
         self.path.mkdir()
         os.chown(self.path, confine.NOBODY, confine.NOBODY)
         bench.folder.parent.chmod(0o755)
-        if setting == "user":
-            bench.expect_log("posix ignoring mode")  # allow_other warns of each private mode, as of mkstemp
 
     def command(self):
         return [sys.executable, "-IS", confine.__file__, self._setting, self._shared, *super().command()]

@@ -6,7 +6,6 @@ import shlex
 import pytest
 
 from harness.bench import BROKEN_LINE, REPO, ZKFS
-from harness.ctl import ZKFSCTL, await_log
 from harness.mounts import Mount
 from harness.ports import free_port
 from harness.terminal import Terminal
@@ -24,36 +23,6 @@ def at_terminal(bench, argv):
     terminal = Terminal(bench, argv)
     assert terminal.end() == 0, terminal.shown
     return terminal.shown
-
-
-@pytest.mark.slow
-def test_only_files_that_keep_a_private_mode_are_logged(bench, new_mount):
-    bench.expect_log("posix ignoring mode")
-    mount = new_mount(options=["allow_other"])
-    script = f"""set -e; umask 022; mkdir -p tree/sub; echo 1 >tree/sub/f; tar cf tree.tar tree; cd mnt
-        echo old >f; sed -i s/old/new/ f; echo 2 | {ZKFSCTL} publish - f --history history; echo 3 | {ZKFSCTL} publish - new
-        tar xf ../tree.tar; cp -a ../tree copied; rsync -a ../tree/ synced; install -m 644 ../tree/sub/f installed
-        rm "$(mktemp -p .)"; rmdir "$(mktemp -dp .)"; t=$(mktemp -p .); echo 1 >"$t"; mv "$t" late; chmod 644 late
-        mkdir work; rm "$(mktemp -p work)"; (umask 077; echo 1 >work/key); mv work done
-        t=$(mktemp -p .); echo 1 >"$t"; mv "$t" by-mktemp
-        (umask 077; echo 1 >../key); rsync -a ../key done/synced
-        (umask 077; echo 1 >renamed.tmp); mv renamed.tmp renamed
-        echo 1 >secret; chmod 600 secret"""
-    bench.sh(script)
-    await_log(mount.process, "path=/secret")
-    assert re.findall(r"ignoring mode 0600 path=(\S+): other users", mount.process.log()) == ["/done/key", "/done/synced", "/renamed", "/secret"]
-    assert mount.process.log().count("ignoring mode") == 4
-
-
-def test_open_acl_is_named_only_at_a_terminal(bench, server):
-    bench.path("mnt").mkdir()
-
-    def command(options):
-        return ["sh", "-c", f"{ZKFS} {server.hosts} mnt -o log_file={bench.path('log')},{options} && umount mnt"]
-
-    assert "without acl= every client may read and change new files" in at_terminal(bench, command("rw"))
-    assert bench.run(command("rw")).stderr == ""
-    assert at_terminal(bench, command("ro")) == at_terminal(bench, command("acl=world:anyone:cdrwa")) == ""
 
 
 @pytest.mark.slow

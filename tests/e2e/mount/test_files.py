@@ -725,7 +725,7 @@ def test_times_modes_and_owners_are_accepted_and_not_stored(mount, zk):
 def test_strict_mounts_refuse_what_cannot_be_stored(new_mount, zk):
     zk.create("/f", b"v")
     mount = new_mount(options=["strict"])
-    fails_with(errno.EPERM, os.chmod, mount / "f", 0o600)
+    fails_with(errno.EPERM, os.chmod, mount / "f", 0o755)
     fails_with(errno.EPERM, os.utime, mount / "f", (1, 1))
 
 

@@ -101,7 +101,7 @@ def test_advice_for_a_missing_subtree_has_the_acl_and_the_login(bench, server, b
     assert BOB in acl and [entry for entry in acl if entry.id.scheme == "world"] == [READ_ONLY]
 
 
-def test_forgotten_acl_option_draws_a_warning(bench, server, bob, auth_file):
+def test_open_top_directory_draws_a_warning_in_spite_of_the_acl_option(bench, server, bob, auth_file):
     bob.create("/private", None, acl=[BOB])
     bob.create("/public", None, acl=[BOB, READ_ONLY])
     bob.create("/open", None)
@@ -116,10 +116,8 @@ def test_forgotten_acl_option_draws_a_warning(bench, server, bob, auth_file):
             bench.run(["umount", point])
             wait_for("the daemon ends", lambda: not bench.pids_of("zkfs"))
 
-    assert warnings("/private", "rw") == warnings("/open", "acl=auth::cdrwa") == [1]
-    assert warnings("/open", "rw") == warnings("/public", "acl=auth::cdrwa") == [0]
-    assert warnings("/private", "ro") == warnings("/public", "rw") == [0]
-    assert warnings("/private", "acl=auth::cdrwa", "takeover,acl=auth::cdrwa", "takeover") == [0, 0, 1]
+    assert warnings("/open", "acl=auth::cdrwa") == [1]
+    assert warnings("/open", "rw") == warnings("/public", "acl=auth::cdrwa") == warnings("/private", "rw") == [0]
 
 
 def test_acl_that_the_servers_reject_is_reported(bench, server, zk):

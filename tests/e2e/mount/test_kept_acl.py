@@ -112,12 +112,14 @@ def test_acl_that_no_watch_has_reported_is_kept(zk, new_mount, shell):
 
 
 @pytest.mark.parametrize("script", ["rm -r d; cp -r copy d", "mv d old; mv copy d", "rm d/f; mv -T copy d"])
-def test_tree_keeps_its_acls(zk, new_mount, shell, script):
+@pytest.mark.parametrize("has_option", [True, False], ids=["acl", "inherited"])
+def test_tree_keeps_its_acls(zk, new_mount, shell, script, has_option):
     zk.create("/d", None, acl=PRIVATE)
     zk.create("/d/f", b"old", acl=PRIVATE + BOB)
-    mount = new_mount()
+    mount = new_mount(options=["acl=world:anyone:cdrwa"] * has_option)
     shell(mount, f'mkdir copy; cp "$NEW" copy/f; cp "$NEW" copy/g; {script}')
-    assert [grants(zk, path) for path in ("/d", "/d/f", "/d/g")] == [PRIVATE, PRIVATE + BOB, OPEN_ACL_UNSAFE]
+    wanted = [PRIVATE, PRIVATE + BOB, OPEN_ACL_UNSAFE] if has_option else [PRIVATE] * 3
+    assert [grants(zk, path) for path in ("/d", "/d/f", "/d/g")] == wanted
 
 
 def test_large_tree_is_not_copied_over_protected_names(zk, new_mount):
@@ -176,7 +178,7 @@ def test_replacer_leaves_the_name_free_at_no_moment(server, zk, new_mount, shell
 def test_read_only_file_is_replaced_with_its_acl(zk, new_mount, shell):
     zk.create("/f", b"old", acl=READ_ONLY)
     mount = new_mount()
-    shell(mount, REPLACEMENTS["install"])
+    shell(mount, 'cp --remove-destination "$NEW" f')
     assert state(zk, "/f") == (b"secret", READ_ONLY)
     shell(mount, "rm f; echo new >f")
     assert state(zk, "/f") == (b"new\n", OPEN_ACL_UNSAFE), "rm is the only way to get rid of such an ACL"

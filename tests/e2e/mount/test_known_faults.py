@@ -5,19 +5,12 @@ import errno
 import fcntl
 import os
 import signal
-import stat
-import subprocess
 import sys
-import time
 
 import pytest
-from kazoo.security import OPEN_ACL_UNSAFE
 
-from harness import rawzk
-from harness.confine import NOBODY
 from harness.files import fails_with
 from harness.inotify import Inotify
-from harness.latency import Relay
 from harness.mounts import helper_of
 from harness.servers import NEVER_MS
 from harness.stops import take_lock_after
@@ -79,16 +72,6 @@ def test_mapping_of_a_grown_file_raises_sigbus(bench, new_mount, zk):
     mount = new_mount(options=["page_cache"])
     argv = [sys.executable, "-IS", "-c", MAP_A_GROWN_FILE]
     assert -signal.SIGBUS in (bench.run(argv, cwd=mount / name, check=False).returncode for name in directories)
-
-
-def test_list_overrides_an_acl_option_without_the_admin_permission(new_mount, zk):
-    mount = new_mount(options=["acl=ip:127.0.0.1:cdrw"])
-    mount.write("plain", b"x")
-    fails_with(errno.EACCES, os.setxattr, mount / "plain", "user.zk.acl", b"world:anyone:cdrwa")
-    with open(mount / ".zk/update", "wb", buffering=0) as update:
-        update.write(b"zkfs-update 1\nacl world:anyone:cdrwa\ncreate 0644 1 listed\nx\nend 1\n")
-        os.fsync(update)
-    assert zk.get_acls("/listed")[0] == OPEN_ACL_UNSAFE
 
 
 # Forbids itself to remove any file, and then removes f in both ways. These system calls have one number on every architecture.
@@ -213,64 +196,3 @@ def test_attrib_after_a_save_wakes_the_loop_that_has_saved(bench, mount):
     mount.write("f", b"old")
     loop = "for _ in $(seq 50); do { date +%N; cat * | wc; } >f; inotifywait -qq -t 1 -e attrib . && exit; done; false"
     assert bench.run(["sh", "-c", loop], cwd=mount.path, check=False).returncode == 0
-
-
-def test_close_write_arrives_before_a_copy_has_its_final_mode(new_mount):
-    """These are the calls of cp -p."""
-    here, there = new_mount("here", options=["posix"]), new_mount("there", options=["posix"])
-    watcher = there.watch("", events=["close_write"])
-    with open(os.open(here / "f", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb", buffering=0) as file:
-        file.write(b"text")
-        os.utime(file.fileno(), (1, 1))
-        wait_for("the contents arrive", lambda: (there / "f").exists() and there.read("f") == b"text")
-        there.sync()
-        early = len(watcher.of("f", "CLOSE_WRITE"))
-        assert early and stat.S_IMODE((there / "f").stat().st_mode) == 0o600
-        os.fchmod(file.fileno(), 0o644)
-    there.sync()
-    assert (len(watcher.of("f", "CLOSE_WRITE")), stat.S_IMODE((there / "f").stat().st_mode)) == (early, 0o644)
-
-
-@pytest.mark.parametrize("options, read", [([], "secret"), (["posix"], "")], ids=["fault", "remedy"])
-def test_mount_without_posix_shows_a_private_file_to_every_user(bench, new_mount, options, read):
-    bench.sh("umask 077; printf secret >key", cwd=new_mount("here", options=["posix"]).path)
-    there = new_mount("there", options=["allow_other", *options])
-    assert bench.run(["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "cat", "key"], cwd=there.path, check=False).stdout == read
-
-
-# Opens the file as nobody, in a new thread for each line of input, and prints what it could read.
-OVERLAPPING_OPENS = f"""
-import contextlib, os, sys, threading
-os.setgroups([]); os.setgid({NOBODY}); os.setuid({NOBODY})
-def read():
-    with contextlib.suppress(OSError):
-        os.write(1, os.read(os.open(sys.argv[1], os.O_RDONLY), 99))
-print(flush=True)
-for _ in sys.stdin:
-    threading.Thread(target=read).start()
-"""
-
-
-def test_one_of_several_overlapping_opens_reads_a_file_that_has_been_made_private(server, new_mount):
-    """The opens are spread over the reader's round trips. Many attempts show the fault, but not all."""
-
-    def leaks(name):
-        near.write(name, b"public")
-        far.sync()
-        assert far.read(name) == b"public"
-        argv = [sys.executable, "-IS", "-c", OVERLAPPING_OPENS, name]
-        with subprocess.Popen(argv, cwd=far.path, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as reader:
-            reader.stdout.readline()
-            (near / name).chmod(0o600)
-            near.write(name, b"secret")
-            for _ in range(8):
-                reader.stdin.write(b"\n")
-                time.sleep(0.025)
-            return b"secret" in reader.communicate()[0]
-
-    with Relay(server.port, 0.08) as relay:
-        near = new_mount("near", options=["posix"])
-        far = new_mount("far", hosts=relay.hosts, options=["posix", "allow_other", "no_follow_members", *PATIENT])
-        has_leaked = any(leaks(str(attempt)) for attempt in range(100))
-        far.close()
-    assert has_leaked

@@ -459,9 +459,8 @@ def test_mount_without_the_option_preserves_metadata(bench, here, mount, zk):
     os.mkdir(here / "dir", 0o700)
     os.symlink("a", here / "dir/l")
     mount.sync()
-    assert shown(mount / "a")[0] == "-rw-r--r--" and mount.read("dir/l") == b"a"
+    assert shown(mount / "a")[0] == "-rw-------" and mount.read("dir/l") == b"a"
     fails_with(errno.EPERM, os.symlink, "a", mount / "l")
-    os.chmod(mount / "a", 0o777)
     bench.run(["sed", "-i", "s/e/E/", mount / "a"])
     os.setxattr(mount / "b", "user.zk.acl", b"ip:127.0.0.1:cdrwa")
     os.rename(mount / "c", mount / "moved")
@@ -469,14 +468,3 @@ def test_mount_without_the_option_preserves_metadata(bench, here, mount, zk):
     os.rename(mount / "dir", mount / "dir2")
     assert [acl(zk, f"/{name}")[-1] for name in ("a", "b", "moved", "public")] == [entry(0o600)] * 4
     assert acl(zk, "/dir2")[-1] == entry(0o700) and acl(zk, "/dir2/l")[-1] == entry(0o777, link=True)
-
-
-@pytest.mark.parametrize("how", ["create", "chmod"])
-def test_shared_mount_without_the_option_warns_once_and_logs_each_file(bench, new_mount, how):
-    bench.expect_log("ignoring mode 0600 path=/f: other users can still read it")
-    mount = new_mount(options=["allow_other"])
-    for name in "fg":
-        create(mount / name, 0o600 if how == "create" else 0o644)
-        os.chmod(mount / name, 0o600)
-    assert mount.unmount() == 0  # ends the wait for a later chmod
-    assert mount.process.log().count("ignoring mode") == 2

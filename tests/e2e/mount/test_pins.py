@@ -104,13 +104,27 @@ def test_zkcli_pins_and_leaves_pins_alone(bench, server, zk, pinned):
 
 
 def test_refused_pins_are_reported_once(bench, zk, new_mount):
-    zk.set_acls("/zookeeper", READ_ACL_UNSAFE)
+    zk.create("/d", None)
+    for closed in "/zookeeper", "/":
+        zk.set_acls(closed, READ_ACL_UNSAFE)
     bench.expect_log("cannot pin ACLs")
     mount = new_mount(options=["posix"])
     for mode in (0o604, 0o605):
-        create(mount / f"{mode:o}", mode)
-        assert zk.get(f"/{mode:o}")[0] == b"x"
+        create(mount / f"d/{mode:o}", mode)
+        assert zk.get(f"/d/{mode:o}")[0] == b"x"
+    wait_for("the warning", lambda: "cannot pin ACLs" in mount.process.log())
+    mount.sync()
     assert mount.process.log().count("cannot pin ACLs") == 1
+
+
+def test_pins_go_into_the_top_directory_if_zookeeper_is_closed(server, zk, new_mount):
+    zk.create("/app", None)
+    zk.set_acls("/zookeeper", READ_ACL_UNSAFE)
+    mount = new_mount(hosts=f"{server.hosts}/app")
+    mount.write("f", b"x")
+    os.chmod(mount / "f", 0o600)
+    (pin,) = wait_for("the pin", lambda: set(zk.get_children("/app")) - {"f"})
+    assert zk.get_acls(f"/app/{pin}")[0] == zk.get_acls("/app/f")[0] and os.listdir(mount.path) == ["f"]
 
 
 @pytest.mark.own_server(DigestAuthenticationProvider__enabled="false")

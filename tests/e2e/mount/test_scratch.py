@@ -333,7 +333,10 @@ def test_tools_that_delete_and_create(bench, config, tool):
     watcher = config.mount.watch("etc")
     bench.sh(tool.replace("NEW", str(bench.path("new"))), cwd=config.folder)
     assert (config.folder / "app.conf").read_bytes() == NEW
-    config.was_saved()
+    if tool.startswith("install"):  # which also stores a mode
+        assert config.zk.exists("/etc/app.conf").czxid == config.before.czxid
+    else:
+        config.was_saved()
     watcher.wait("etc/app.conf", "CLOSE_WRITE")
     assert watcher.kinds("etc/app.conf")[:2] == ["DELETE", "CREATE"]
 
@@ -443,7 +446,7 @@ def test_what_is_read_and_deleted_is_gone(bench, config, zk):
 def test_replacers_off(bench, new_mount, config):
     mount = new_mount("off", options=["replacers=off"])
     bench.path("new").write_bytes(NEW)
-    bench.sh(f"install new {mount / 'etc/app.conf'}")
+    bench.sh(f"cp --remove-destination new {mount / 'etc/app.conf'}")
     assert config.zk.get("/etc/app.conf")[1].czxid > config.before.czxid
     assert [kind for kind, _ in config.changes()] == ["delete", "create", "setData", "setData", "setData"]
 

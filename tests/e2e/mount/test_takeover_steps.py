@@ -237,11 +237,13 @@ def test_takeover_judges_the_options_of_a_layout(new_mount, zk):
         assert zk.get_children("/zkfs/locks/.zklock.job")
 
 
-def test_posix_stays_on_a_mount_for_all_users_and_the_order_of_options_is_free(new_mount):
+def test_order_of_options_is_free_and_posix_can_be_removed(new_mount):
     mount = new_mount(options=[*PATIENT, "posix", "allow_other", "noexec", "noatime"])
-    assert "without posix" in refusal(mount, "allow_other,noexec,noatime")
+    mount.write("key", b"secret")
+    (mount / "key").chmod(0o600)
     assert "cannot change to" in refusal(mount, "posix,allow_other,noexec,noatime,exec")
-    take_over(mount, *PATIENT, "noatime", "nosuid", "exec", "noexec", "allow_other", "posix")
+    take_over(mount, *PATIENT, "noatime", "nosuid", "exec", "noexec", "allow_other")
+    assert (mount / "key").stat().st_mode & 0o777 == 0o600
 
 
 def test_direct_io_can_be_dropped_but_not_added(new_mount):

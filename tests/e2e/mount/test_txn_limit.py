@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mount refuses a transaction that ZooKeeper 3.4 could not read back, and warns of one that is too long for the defaults of a later
-release. zkserver writes the same transactions as Apache's server, so its log shows their lengths."""
+"""The mount refuses a transaction that Apache's server could not read back. zkserver writes the same transactions, so its
+log shows their lengths."""
 import errno
 import os
 import re
@@ -19,7 +19,7 @@ MAXBUFFER = 20000
 DEFAULT_MAXBUFFER = 1048575
 FILES = 100
 REFUSED = r"WARN +zkc a write of path=\S+ is refused"
-TOO_LONG = r"WARN +zkc a write of path=\S+ needs jute.maxbuffer=(\d+) .* and the server has less"
+TOO_LONG = r"WARN +zkc a write of path=\S+ is refused: .* needs jute.maxbuffer=(\d+) "
 UPDATE_REFUSED = "WARN +update an update was refused"
 LOW_LIMIT = pytest.mark.own_server(jute__maxbuffer=MAXBUFFER)
 
@@ -50,8 +50,7 @@ def update(mount, name, size, files=FILES):
 
 @LOW_LIMIT
 @pytest.mark.parametrize("chroot", ["", "/app"])
-def test_the_warning_is_exact(bench, server, tap, new_mount, zk, chroot):
-    """The write is still sent, because Apache's server with a raised jute.maxbuffer.extrasize reads it back. zkserver refuses it."""
+def test_the_limit_is_exact(bench, server, tap, new_mount, zk, chroot):
     bench.expect_log(TOO_LONG, UPDATE_REFUSED)
     zk.create("/app")
     mount = new_mount(hosts=tap.hosts + chroot, options=[*login(bench), f"max_data={MAXBUFFER}"])
@@ -62,10 +61,8 @@ def test_the_warning_is_exact(bench, server, tap, new_mount, zk, chroot):
     assert "WARN" not in mount.process.log()
     tap.forget()
     assert update(mount, "c", room + 1) == update(mount, "d", room + 3) == errno.EFBIG
-    assert rawzk.MULTI in [asked.op for asked in tap.asked]
-    assert re.findall(TOO_LONG, mount.process.log()) == [str(MAXBUFFER + 1)]
-    assert update(mount, "e", 0, files=2 * FILES) == errno.EFBIG
-    assert len(re.findall(TOO_LONG, mount.process.log())) == 2, "the first advice does not cover this write"
+    assert rawzk.MULTI not in [asked.op for asked in tap.asked]
+    assert re.findall(TOO_LONG, mount.process.log()) == [str(MAXBUFFER + 1), str(MAXBUFFER + 2)]
     assert "connection lost" not in mount.process.log()
 
 

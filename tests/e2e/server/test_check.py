@@ -282,7 +282,7 @@ def test_open_root_until_its_remedy_is_followed(bench, check, findings, new_serv
     login.write_text("digest:admin:secret\n")
     found = json.loads(check(server.config, "--json", *strict).stdout)["findings"]
     assert [finding["name"] for finding in found] == ["open-root"] * 3
-    assert "without a chroot" in found[0]["remedy"] and "posix" in found[1]["remedy"]
+    assert "without a chroot" in found[0]["remedy"] and "/zookeeper/zkfs" in found[1]["remedy"]
     mount = Mount(bench, server.hosts, options=["posix", f"auth_file={login}"]).start()
     mount.write("before", b"1")
     mount.close()

@@ -130,9 +130,8 @@ static void test_remedies_do_no_harm(void **state)
 {
     (void)state;
     const struct audit_server apaches = { "b", AUDIT_CONNECTED, "", "Zookeeper version: 3.8.0" };
-    expect("exposed_count 1\nexposed_path /key", "stored modes then override gid= and umask=");
     expect_of_servers(apaches, apaches, "posix 1", 1, "remedy: add ro");
-    expect_of_servers(apaches, apaches, "posix 1", 1, "ignores private modes");
+    expect_of_servers(apaches, apaches, "posix 1", 1, "which private files do not need");
 #define OPEN_ZNODE "open_count 1\nopen_path /a\n"
     expect(OPEN_ZNODE "acl auth::cdrwa", "`setAcl /app/a auth::cdrwa`; -R includes");
     expect(OPEN_ZNODE "acl auth:app:PASSWORD:cdrwa", "`setAcl /app/a ACL`");
@@ -191,7 +190,6 @@ static void test_sample(void **state)
     (void)state;
 #define LARGE "login 0\nlarge_count 2\nlarge_path /big\n"
     expect_with(strictly(), LARGE, 1, "empty-sample: big is too large");
-    expect_with(strictly(), LARGE "read_only 1\nallow_other 1", 1, "empty-sample");
     expect_with(strictly(), LARGE "read_only 1", 0, "no findings");
     expect_with(strictly(), LARGE "acl world:anyone:cdrwa", 0, "no findings");
     expect_with(strictly(), "sampled 0", 1, "the top directory is missing");

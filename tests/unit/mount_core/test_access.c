@@ -17,7 +17,7 @@ static int set_up_access(void **state)
 {
     set_up(state);
     open_file(O_RDONLY);
-    options.posix = true;
+    options.posix = core->cache.checks_modes = true;
     core->cache.table.root->metadata.stored.state = METADATA_NONE;
     core_find_path(core, "/f")->metadata.stored.state = METADATA_NONE;
     return 0;

@@ -89,7 +89,7 @@ static void test_auth_stands_for_a_sasl_login_once(void **state)
     options.security.auths = (struct auth_list){ &login, 1 };
     core->identity = (struct identity){ .has_login = true, .name = "alice" };
     core->new_acl = &ZOO_CREATOR_ALL_ACL;
-    bool is_plain = !perms_protect(core, &shown) && !perms_are_narrow(core, &shown);
+    bool is_plain = !perms_protect(core, "/f", &shown) && !perms_are_narrow(core, "/f", &shown);
     options.security.auths = (struct auth_list){ NULL, 0 };
     acl_free(&shown);
     assert_true(is_plain);

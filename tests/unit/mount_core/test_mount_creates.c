@@ -315,7 +315,9 @@ static void test_a_scratch_file_needs_the_create_permission(void **state)
     (void)state;
     core->cache.table.root->perms = ZOO_PERM_READ;
     call_create(FUSE_ROOT_ID, "g.tmp");
-    answer("acl /", &(struct zkc_result){ .stat = &root_stat, .acl = &ZOO_READ_ACL_UNSAFE });
+    for (int i = 0; i < 2; i++) { /* for the permission, and for the ACL that it would inherit */
+        answer("acl /", &(struct zkc_result){ .stat = &root_stat, .acl = &ZOO_READ_ACL_UNSAFE });
+    }
     assert_int_equal(reply, EACCES);
 }
 

@@ -28,7 +28,7 @@ static int set_up_modes(void **state)
 {
     set_up(state);
     open_file(O_RDONLY);
-    options.posix = true;
+    options.posix = core->cache.checks_modes = true;
     chmod_remotely(0640);
     return 0;
 }
@@ -98,7 +98,7 @@ static void test_attributes_of_the_previous_mode_do_not_count(void **state)
     (void)state;
     assert_int_equal(open_as(OTHER), ESTALE);
     get_attributes();
-    chmod_remotely(0600);
+    chmod_remotely(0660);
     assert_int_equal(open_as(OTHER), ESTALE);
 }
 

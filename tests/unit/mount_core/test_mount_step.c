@@ -258,7 +258,7 @@ static void test_offline_error_also_refuses_what_needs_no_request(void **state)
     uint64_t scratch;
     create(FUSE_ROOT_ID, "f.tmp", &scratch);
     call_on(OP_RELEASE, file, open_file(O_RDONLY), NULL);
-    core->cache.has_metadata = true;
+    core->cache.checks_modes = core->cache.has_metadata = true;
     cache_learn_stat(&core->cache, core_find_path(core, "/f"), &next, now_ms);
     const struct op reopen = { .kind = OP_OPEN, .ino = file, .has_file = true };
     call(reopen);
@@ -287,7 +287,7 @@ static void test_replaced_file_is_not_served_after_a_write_has_reached_its_succe
     struct fuse_file_info fi = open_file(O_RDWR | O_TRUNC);
     call_on(OP_WRITE, file, fi, "mine");
     call_on(OP_FLUSH, file, fi, NULL);
-    core->cache.has_metadata = true;
+    core->cache.checks_modes = core->cache.has_metadata = true;
     cache_learn_stat(&core->cache, core_find_path(core, "/f"), &next, now_ms);
     answer_stat("set /f", &written);
     assert_int_equal(reply, 0);

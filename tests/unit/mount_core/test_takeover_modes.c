@@ -33,7 +33,7 @@ static void change_mode(uint16_t mode)
 static int set_up_posix(void **state)
 {
     set_up(state);
-    options.posix = true;
+    options.posix = core->cache.checks_modes = true;
     return 0;
 }
 
@@ -47,7 +47,7 @@ static int tear_down(void **state)
 static void take_over(void)
 {
     replace_daemon();
-    options.posix = true;
+    options.posix = core->cache.checks_modes = true;
     set_connected(false);
     drain_notifier();
 }
@@ -113,31 +113,30 @@ static void test_the_doubt_outlasts_two_takeovers(void **state)
     assert_int_equal(open_as(OTHER), 0);
 }
 
-static void test_a_private_file_stays_in_doubt_after_a_refused_open(void **state)
+static void test_a_private_file_stays_closed_after_a_refused_open(void **state)
 {
     (void)state;
     change_mode(0600);
-    assert_int_equal(open_as(OTHER), ESTALE);
+    assert_int_equal(open_as(OTHER), EACCES);
     take_over();
-    assert_int_equal(open_as(OTHER), ESTALE);
+    assert_int_equal(open_as(OTHER), EACCES);
 }
 
-static void test_a_caller_with_a_capability_is_not_refused_by_both_daemons(void **state)
+static void test_a_capability_counts_after_a_takeover(void **state)
 {
     (void)state;
     change_mode(0600);
-    assert_int_equal(open_as(OTHER), ESTALE);
     take_over();
-    query_results[PROC_QUERY_OVERRIDES] = S_IROTH | S_IWOTH;
+    query_results[PROC_QUERY_ACCESS] = S_IROTH | S_IWOTH;
     assert_int_equal(open_as(OTHER), 0);
-    query_results[PROC_QUERY_OVERRIDES] = S_IROTH; /* which is not enough for an append */
-    assert_int_equal(open_as(OTHER), ESTALE);
+    query_results[PROC_QUERY_ACCESS] = S_IROTH; /* which is not enough for an append */
+    assert_int_equal(open_as(OTHER), EACCES);
 }
 
 static void test_another_open_does_not_clear_one_that_waits_for_proc(void **state)
 {
     (void)state;
-    change_mode(0600);
+    change_mode(0660);
     take_over();
     struct mount_actions held;
     begin_open_as(OTHER, &held);
@@ -150,12 +149,12 @@ static void test_another_open_does_not_clear_one_that_waits_for_proc(void **stat
 static void test_a_capability_counts_although_another_open_was_refused_meanwhile(void **state)
 {
     (void)state;
-    change_mode(0600);
+    change_mode(0660);
     take_over();
     struct mount_actions held;
     begin_open_as(OTHER, &held);
     assert_int_equal(open_as(OTHER), ESTALE);
-    query_results[PROC_QUERY_OVERRIDES] = S_IROTH | S_IWOTH;
+    query_results[PROC_QUERY_ACCESS] = S_IROTH | S_IWOTH;
     assert_int_equal(finish_open(&held), 0);
 }
 
@@ -197,8 +196,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_the_doubt_outlasts_two_takeovers),
-        TEST(test_a_private_file_stays_in_doubt_after_a_refused_open),
-        TEST(test_a_caller_with_a_capability_is_not_refused_by_both_daemons),
+        TEST(test_a_private_file_stays_closed_after_a_refused_open),
+        TEST(test_a_capability_counts_after_a_takeover),
         TEST(test_another_open_does_not_clear_one_that_waits_for_proc),
         TEST(test_a_capability_counts_although_another_open_was_refused_meanwhile),
         TEST(test_a_group_members_open_is_not_refused_by_both_daemons),
