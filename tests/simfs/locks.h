@@ -19,7 +19,7 @@ void lock_visit(void);
 void lock_visit_directory(void);
 /* Takes the same lock as a client that is very near to the server, extends a file, and unlocks. The
  * holders in lock_visit_directory extend that file too, and check that stat shows the size that the
- * last holder has left. */
+ * last holder has left. They must also find a marker file, if it has created one. */
 void lock_visit_directory_elsewhere(void);
 
 /* Takes an fcntl lock, reads a file of records, appends a record, and usually releases the lock by

@@ -5,9 +5,9 @@
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/lock/lockers.h"
+#include "fusefs/core/read/fetch.h"
 #include "fusefs/core/step/zk_request.h"
 #include "fusefs/core/tree/inode.h"
-#include "fusefs/core/tree/watch_state.h"
 
 enum { LENGTH_MIN = 4, PAUSE_MS_MAX = 1000 };
 
@@ -31,11 +31,9 @@ bool create_run_note_lookup(struct core *core, pid_t thread, const struct inode 
     }
     run->thread = thread;
     run->has_lookup = true;
-    bool is_watched =
-        watch_has_children(dir->watch) && dir->dir.child_watch.state == CHILD_WATCH_SET;
     bool is_confirmed =
         run->is_complete && run->dir == dir->ino && run->locks == core->lockers->count;
-    return is_in_run(core, thread) && (is_watched || is_confirmed);
+    return is_in_run(core, thread) && (fetch_is_listing_current(dir) || is_confirmed);
 }
 
 static void on_dir_stat(void *arg, const struct zkc_result *result)

@@ -3,7 +3,9 @@
 #include "tests/unit/mount_znodes.h"
 
 #include "fusefs/core/read/fetch.h"
+#include "fusefs/core/tree/listing.h"
 #include "fusefs/core/tree/misses.h"
+#include "fusefs/core/tree/refresh_plan.h"
 
 static const struct op look = { .kind = OP_LOOKUP, .ino = FUSE_ROOT_ID, .name = "flag" };
 
@@ -46,6 +48,24 @@ static void test_a_look_after_the_event_finds_the_name_before_the_listing(void *
     assert_int_equal(perform(look), 0);
 }
 
+static void test_a_repeated_look_takes_the_place_of_a_delayed_listing(void **state)
+{
+    (void)state;
+    struct inode *root = core->cache.table.root;
+    assert_int_equal(perform(look), ENOENT);
+    root->dir.listing->is_lock_traffic = true;
+    fire(ZOO_CHILD_EVENT, "/");
+    assert_null(next_question());
+    call(look);
+    assert_int_equal(next_question()->kind, ZK_REQUEST_CHILDREN);
+    serve_one();
+    assert_int_equal(reply, ENOENT);
+    assert_true(is_missing_without_a_request());
+    now_ms += REFRESH_RELIST_PAUSE_MS_MAX;
+    pass_time();
+    assert_null(next_question());
+}
+
 static void test_a_name_that_has_existed_is_asked_for_again(void **state)
 {
     (void)state;
@@ -79,6 +99,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_only_the_first_look_asks),
         TEST(test_a_look_after_the_event_finds_the_name_before_the_listing),
+        TEST(test_a_repeated_look_takes_the_place_of_a_delayed_listing),
         TEST(test_a_name_that_has_existed_is_asked_for_again),
         cmocka_unit_test(test_the_table_keeps_the_newest_names_of_each_directory),
     };
