@@ -38,7 +38,7 @@ int mount_make_data_directory(const char *path);
  * Such a file gives -ENOTDIR. */
 int mount_make_directory_unless_file(const char *path);
 /* Creates the parents of a missing path, and then the path as an empty file. Returns 0 without
- * creating the file if the mount calls for a directory. It does so if `dirs=` lists the path, and if
+ * creating the file if the mount calls for a directory. It does so if `dirs=` lists the path, or if
  * it may have `lock_dir=`, since other mounts could then keep the file's queue elsewhere. */
 int mount_make_lock_file(const char *path);
 /* If `err` is a denial of access, removes the empty directory or lock file that this process has

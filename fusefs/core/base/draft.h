@@ -94,7 +94,7 @@ void draft_consume(struct draft *draft, size_t len);
  * memory runs out. If the draft holds appended bytes, the bytes of `stored` are placed before them.
  * `stored` may be NULL. */
 struct value *draft_value(const struct draft *draft, size_t len, const struct value *stored);
-/* Works like draft_value, but places the last `kept` bytes of `stored` before those of any draft. */
+/* Works like draft_value, but puts the last `kept` bytes of `stored` before those of any draft. */
 struct value *draft_value_after(const struct draft *draft, size_t len, const struct value *stored,
                                 size_t kept);
 

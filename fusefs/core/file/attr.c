@@ -159,8 +159,9 @@ double attr_timeout(const struct core *core, const struct inode *inode)
     return (is_settled && is_complete) || MUTANT(ATTR) ? ATTR_FOREVER : 0;
 }
 
-/* Whether the kernel may keep what it is told of a name in dir. Not while a deletion there waits to be announced: the event helper
- * has to find the name as it was, and not what somebody else has looked up since. */
+/* Whether the kernel may keep what it is told of a name in dir. Not while a deletion there waits to
+ * be announced: the event helper has to find the name as it was, and not what somebody else has
+ * looked up since. */
 static bool attr_keeps_names(const struct inode *dir)
 {
     return dir->dir.pending_deletes == 0;

@@ -30,15 +30,16 @@ static bool ends_in_line(const struct value *v)
     return v->len == 0 || v->bytes[v->len - 1] == '\n';
 }
 
-/* Returns true if `now` is the base, or the base and further lines. The same bytes in a new version
- * are a touch in an appender's log, whereas a script may well save a flag file's old value again. */
+/* Returns true if `now` is the base, or the base with something appended. A longer value can also
+ * be a rewrite, as when "10" replaces "1", so only whole lines count as evidence. The same bytes in
+ * a new version are a touch in a log, whereas a script may well save a flag's old value again. */
 static bool continues_base(const struct handle *h, const struct value *now)
 {
     const struct value *base = h->value;
     if (now->len == base->len) {
         return now->mzxid == base->mzxid || (h->writer.appends && value_is_prefix(base, now));
     }
-    return ends_in_line(base) && ends_in_line(now) && value_is_prefix(base, now);
+    return ends_in_line(base->len > 0 ? base : now) && value_is_prefix(base, now);
 }
 
 size_t truncation_removes(const struct handle *h, const struct value *now)
@@ -69,7 +70,7 @@ void truncation_end(struct handle *h)
 void truncation_resolve(struct handle *h, const struct value *now)
 {
     const struct draft_doubt *doubt = &h->draft.doubt;
-    /* The old contents may have the same bytes at that offset, as when a log begins with a banner. */
+    /* The old contents may have the same bytes there, as when a log begins with a banner. */
     bool is_old = doubt->at + doubt->first_len <= h->value->len && value_is_prefix(h->value, now);
     if (!is_old) {
         draft_resolve(&h->draft, now);

@@ -9,7 +9,7 @@
  * version that it removes, which is the handle's value, and the save is conditional. If the file
  * has changed since that version, the save stores:
  *
- *      others have appended whole lines    those lines, and then the handle's bytes
+ *      others have appended to its lines   their bytes, and then the handle's bytes
  *      any other change                    the handle's bytes, or nothing if it has none
  */
 #include <stdbool.h>

@@ -45,8 +45,8 @@ bool fetch_is_reading_perms(const struct inode *inode);
 
 /* Returns true if no event has arrived since the directory was listed. */
 bool fetch_is_listing_current(const struct inode *dir);
-/* If the directory's next listing is being delayed, lists it now and returns true. Otherwise done is
- * not called. */
+/* If the directory's next listing is being delayed, lists it now and returns true. Otherwise done
+ * is not called. */
 bool fetch_delayed_listing(struct core *core, struct inode *dir, done_fn done, void *arg);
 
 /* Updates the cache from the reply to a zk_request_get_acl for the inode's znode. */

@@ -8,13 +8,15 @@ static struct open_file empty_log(const char *old)
     return open_name("f", O_WRONLY | O_APPEND | O_TRUNC);
 }
 
-static void test_only_whole_appended_lines_are_kept(void **state)
+static void test_only_appended_lines_are_kept(void **state)
 {
     static const struct {
         const char *old, *theirs, *mine, *stored;
     } rows[] = {
         { "a\n", "a\nb\n", "c\n", "b\nc\n" },
         { "a\n", "a\nb\n", "", "b\n" },
+        { "a\n", "a\nb\nd", "c\n", "b\ndc\n" },
+        { "a\n", "a\nb", "", "b" },
         { "", "b\n", "c\n", "b\nc\n" },
         { "", "b\n", "", "b\n" },
         { "a\n", "a\n", "", "" },
@@ -102,7 +104,7 @@ static void test_a_save_in_doubt_is_stored_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_only_whole_appended_lines_are_kept),
+        TEST(test_only_appended_lines_are_kept),
         TEST(test_the_rest_of_a_line_follows_the_kept_lines),
         TEST(test_a_local_append_that_carries_the_truncation_keeps_the_lines),
         TEST(test_a_save_in_doubt_is_stored_once),
