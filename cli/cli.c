@@ -309,7 +309,7 @@ enum cli_status cli_run_words(struct cli *cli, char *const *word, size_t count)
 {
     const struct command *command = command_find(word[0]);
     if (!command) {
-        char *shown = redact_value(word[0]); /* The input may be an auth file. */
+        char *shown = redact_unknown(word[0], false); /* The input may be an auth file. */
         fprintf(stderr, "Command not found: %s (help lists them)\n", shown);
         free(shown);
         return CLI_MISUSED;

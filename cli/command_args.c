@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/auth_file.h"
 #include "common/redact.h"
 #include "common/xalloc.h"
 
@@ -88,7 +87,7 @@ static size_t read_option(struct command_args *args, char *const *words, const c
         if (add_letters(args, known, name)) {
             return 1;
         }
-        char *shown = auth_file_is_meant(name) ? redact_value(words[0]) : xstrdup(words[0]);
+        char *shown = redact_unknown(words[0], false);
         *error = xasprintf("Unrecognized option: %s", shown);
         free(shown);
         return 0;

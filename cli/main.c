@@ -52,7 +52,7 @@ static void report_unknown(const char *word, const char *name)
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         spelling_offer(&s, names[i]);
     }
-    char *shown = redact_value(word);
+    char *shown = redact_unknown(word, s.best);
     fprintf(stderr, "zkcli: unknown option %s", shown);
     free(shown);
     if (auth_file_is_meant(word)) {

@@ -62,7 +62,7 @@ static char *store(struct security *s, const struct option *o, const char *value
 
 static char *describe_unknown(const struct spelling *s)
 {
-    char *shown = redact_value(s->typed);
+    char *shown = redact_unknown(s->typed, s->best);
     char *error;
     if (auth_file_is_meant(s->typed)) {
         error = xasprintf("-o %s: there is no such option; " AUTH_FILE_ADVICE, shown);

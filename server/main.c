@@ -18,8 +18,10 @@
 #include "common/install_path.h"
 #include "common/log.h"
 #include "common/number.h"
+#include "common/redact.h"
 #include "common/version.h"
 #include "common/xalloc.h"
+#include "server/commands/arguments.h"
 #include "server/config/config.h"
 #include "server/config/lost_dir.h"
 #include "server/commands/control.h"
@@ -406,7 +408,7 @@ int main(int argc, char **argv)
         return run_tool(command, argc - 1, argv + 1);
     }
     argp_err_exit_status = EXIT_BAD_CONFIG;
-    if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0) {
+    if (arguments_parse(&argp, argc, argv, 0, &options) != 0) {
         return EXIT_BAD_CONFIG;
     }
     if (options.log_level) {
@@ -417,7 +419,9 @@ int main(int argc, char **argv)
     command = find_command(name);
     if (name && !command) {
         if (!options.print_config || config_arg) {
-            fprintf(stderr, "zkserver: unknown command %s; see zkserver --help\n", name);
+            char *shown = redact_unknown(name, false);
+            fprintf(stderr, "zkserver: unknown command %s; see zkserver --help\n", shown);
+            free(shown);
             return EXIT_BAD_CONFIG;
         }
         config_arg = name;

@@ -2,7 +2,9 @@
 #include "common/security/jaas_file.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
+#include "common/redact.h"
 #include "common/security/secure_memory.h"
 #include "common/text_file.h"
 #include "common/xalloc.h"
@@ -17,7 +19,9 @@ int jaas_file_read(const char *path, const char *section, struct jaas_file *out,
     ssize_t len = f.text ? text_file_read(path, f.text, f.size) : -errno;
     int status = -1;
     if (len < 0) {
-        *error = xasprintf("%s: %s", path, text_file_error(len));
+        char *shown = redact_path(path);
+        *error = xasprintf("%s: %s", shown, text_file_error(len));
+        free(shown);
     } else {
         status = jaas_parse(f.text, (size_t)len, path, section, &f.section, error);
     }

@@ -7,11 +7,13 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/install_path.h"
+#include "common/redact.h"
 #include "common/security/pem_text.h"
 #include "common/text_file.h"
 #include "common/xalloc.h"
@@ -329,7 +331,10 @@ bool tls_file_read(struct tls_file *f, const char *path, const char *password, c
     in.len = BIO_get_mem_data(content, &bytes);
     in.bytes = (const uint8_t *)bytes;
     ERR_clear_error();
+    char *shown = fd < 0 ? redact_path(path) : NULL;
+    in.path = shown ? shown : path;
     bool ok = why ? fail(&in, why) : read_content(&in);
+    free(shown);
     ERR_clear_error();
     BIO_free(content);
     return ok;

@@ -255,7 +255,7 @@ void option_table_offer(const struct option_row *rows, struct spelling *s)
 
 char *option_describe_unknown(const struct spelling *s)
 {
-    char *shown = redact_value(s->typed);
+    char *shown = redact_unknown(s->typed, s->best);
     char *error;
     if (auth_file_is_meant(s->typed)) {
         error = xasprintf("unknown option: %s; " AUTH_FILE_ADVICE, shown);

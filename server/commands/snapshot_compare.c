@@ -9,6 +9,7 @@
 #include "common/line_read.h"
 #include "common/number.h"
 #include "common/xalloc.h"
+#include "server/commands/arguments.h"
 #include "server/commands/snapshot_command.h"
 
 struct options {
@@ -324,7 +325,7 @@ int snapshot_compare(int argc, char **argv)
     struct options options = { .bytes = -1, .nodes = -1 };
     struct side sides[2] = { 0 };
     argp_err_exit_status = 2;
-    if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0) {
+    if (arguments_parse(&argp, argc, argv, 0, &options) != 0) {
         return 2;
     }
     printf("Successfully parsed options!\n");

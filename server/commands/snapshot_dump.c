@@ -10,6 +10,7 @@
 #include "common/java_date.h"
 #include "common/proto/export.h"
 #include "common/xalloc.h"
+#include "server/commands/arguments.h"
 #include "server/commands/java_text.h"
 #include "server/commands/snapshot_command.h"
 
@@ -159,7 +160,7 @@ int snapshot_dump(int argc, char **argv)
     struct options options = { 0 };
     struct snapshot_nodes nodes;
     argp_err_exit_status = 2;
-    if (argp_parse(&argp, argc, argv, ARGP_LONG_ONLY, NULL, &options) != 0) {
+    if (arguments_parse(&argp, argc, argv, ARGP_LONG_ONLY, &options) != 0) {
         return 2;
     }
     if (!snapshot_command_read(options.path, options.with_data, &nodes)) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/number.h"
+#include "server/commands/arguments.h"
 #include "server/commands/snapshot_command.h"
 
 enum { DEFAULT_DEPTH = 1 };
@@ -83,7 +84,7 @@ int snapshot_summary(int argc, char **argv)
     struct options options = { .znode = "/", .depth = DEFAULT_DEPTH };
     struct snapshot_nodes nodes;
     argp_err_exit_status = 2;
-    if (argp_parse(&argp, argc, argv, 0, NULL, &options) != 0) {
+    if (arguments_parse(&argp, argc, argv, 0, &options) != 0) {
         return 2;
     }
     if (!snapshot_command_read(options.path, false, &nodes)) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/commands/arguments.h"
 #include "server/commands/instance.h"
 
 enum { OPTION_LOG_DIR = 512 };
@@ -44,7 +45,7 @@ struct config *tool_config_parse(const struct argp *argp, int argc, char **argv,
 {
     struct config_report report = { 0 };
     argp_err_exit_status = 2;
-    if (argp_parse(argp, argc, argv, 0, NULL, options) != 0) {
+    if (arguments_parse(argp, argc, argv, 0, options) != 0) {
         return NULL;
     }
     char *path = instance_config_path(target->config_name, target->config_dir);

@@ -12,6 +12,7 @@
 #include "common/number.h"
 #include "common/progress.h"
 #include "common/xalloc.h"
+#include "server/commands/arguments.h"
 #include "server/commands/verify_walk.h"
 #include "client/option_list.h"
 
@@ -285,7 +286,7 @@ int verify_main(int argc, char **argv)
     struct options options = { .depth = 1 };
     argp_err_exit_status = EXIT_TROUBLE;
     int status =
-        argp_parse(&argp, argc, argv, 0, NULL, &options) == 0 ? run(&options) : EXIT_TROUBLE;
+        arguments_parse(&argp, argc, argv, 0, &options) == 0 ? run(&options) : EXIT_TROUBLE;
     security_fini(&options.security);
     auth_list_fini(&options.auths);
     return fflush(stdout) == 0 && !ferror(stdout) ? status : EXIT_TROUBLE;

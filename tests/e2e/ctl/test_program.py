@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from harness.bench import REPO
+from harness.bench import BIN, REPO
 from harness.ctl import ZKFSCTL, Ctl, await_log
 from harness.waiting import wait_for
 
@@ -150,3 +150,18 @@ def test_lock_directory_is_shown_with_its_chroot(ctl, server, new_mount, zk):
     await_log(mount.process, "below the znode /app/zkfs/locks")
     assert json.loads(ctl.run(*status, "--json").stdout)[0]["lock_dir"] == "/app/zkfs/locks"
     assert " ms, lock directory /app/zkfs/locks, zkfs " in ctl.run(*status).stdout
+
+
+def test_no_program_repeats_a_misplaced_password(bench):
+    bench.path("zoo.cfg").write_text(f"dataDir={bench.path('data')}\nclientPort=1\nhunter2\n")
+    bench.path("mnt").mkdir()
+    for program, lines in {
+        "zkserver": ["--password=hunter2", "hunter2", "check --password=hunter2", "txnlog hunter2", "check ./zoo.cfg"],
+        "zkcli": ["-phunter2", "hunter2", "-o hunter2 ls /", "-o hunter2== ls /", "ls -phunter2 /", "-o jaas=bob:hunter2 ls /"],
+        "zkfs": ["-phunter2 127.0.0.1:1 mnt", "127.0.0.1:1 mnt -o hunter2", "127.0.0.1:1 mnt -o tls,tls_cert=bob:hunter2"],
+        "zkfsctl": ["-phunter2", "status -phunter2 mnt", "wait x hunter2 hunter2 --group g"],
+    }.items():
+        for line in lines:
+            server = ["-server", "127.0.0.1:1"] * (program == "zkcli")
+            done = bench.run([BIN / program, *server, *line.split()], check=False)
+            assert done.stderr + done.stdout and "hunter2" not in done.stderr + done.stdout, (program, line)

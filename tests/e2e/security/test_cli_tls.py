@@ -112,7 +112,7 @@ def test_files_that_do_not_do(zkcli, authority):
     assert "give tls_cert= too" in refusal(f"tls,{ca},tls_key={key}")
     assert "/nowhere.pem: No such file or directory" in refusal("tls,tls_ca=/nowhere.pem")
     assert f"{client}: there is no private key in it" in refusal(f"tls,{ca},tls_cert={client}")
-    assert refusal("tls,nonsense") == "zkcli: -o nonsense: there is no such option\n"
+    assert refusal("tls,nonsense") == "zkcli: -o n...: there is no such option\n"
     assert refusal("tls,tls_ca") == "zkcli: -o tls_ca: expected tls_ca=FILE\n"
 
 

@@ -105,7 +105,7 @@ static void test_options_go_to_their_part(void **state)
     assert_int_equal(o.log_level, LOG_DEBUG);
     mountd_options_fini(&o);
 
-    refuse("zkfs a /mnt -o bogus", "unknown option: bogus");
+    refuse("zkfs a /mnt -o bogus", "unknown option: b...");
     refuse("zkfs a /mnt -q", "unknown option: -q; see --help");
     refuse("zkfs a /mnt --embed", "unknown option: --embed");
     refuse("zkfs a /mnt --embeded", "did you mean --embedded?");
@@ -171,7 +171,7 @@ static void test_as_a_mount_helper(void **state)
     assert_true(o.fs.ro);
     mountd_options_fini(&o);
 
-    refuse("mount.zkfs a /mnt -o bogus", "unknown option: bogus");
+    refuse("mount.zkfs a /mnt -o bogus", "unknown option: b...");
     refuse("mount.zkfs a /mnt -s -o umask=9", "umask=9: expected");
     refuse("mount.zkfs a /mnt -s -o nosymfollow", "unsupported option: nosymfollow");
     refuse("mount.zkfs a /mnt -o lazytime", "unsupported option: lazytime");

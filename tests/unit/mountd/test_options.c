@@ -180,7 +180,7 @@ static void test_bad_values_are_named(void **state)
     assert_refused("control_name=", "control_name=: expected a value");
     assert_refused("control_name=a/b", "not a file name");
     assert_refused("control_name=..", "not a file name");
-    assert_refused("bogus", "unknown option: bogus; see --help");
+    assert_refused("bogus", "unknown option: b...; see --help");
     assert_refused("bogus=1", "unknown option: bogus=...;");
     assert_refused("nosuidx", "unknown option: nosuidx");
 }
