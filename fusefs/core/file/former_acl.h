@@ -86,6 +86,12 @@ void former_acl_copy_below(struct core *core, const char *from, const char *to);
 /* Returns the ACL that is remembered for the path, or NULL. */
 const struct former_acl *former_acl_find(const struct core *core, const char *path);
 
+/* Takes the reply to a getACL of the path, and lets *out borrow the ACL that the name has or had.
+ * Returns ZOK, ZNOAUTH if that ACL is unreadable, ZNONODE if there is none, or the reply's
+ * error. */
+int former_acl_of_reply(const struct core *core, const char *path, const struct zkc_result *result,
+                        const struct ACL_vector **out);
+
 /* Returns true if a znode can be created with the remembered ACL, which requires that the ACL was
  * readable and has no masked digests. */
 bool former_acl_can_be_kept(const struct former_acl *former);
