@@ -166,7 +166,7 @@ def test_new_git_repository_is_refused_whatever_the_options(bench, ctl, mount, z
 # ---- readers
 
 
-@pytest.fixture(params=[["posix"]], ids=str)
+@pytest.fixture(params=[["posix"], [], ["allow_other", "gid=4242", "umask=027"]], ids=["posix", "plain", "recommended"])
 def closed(request, new_mount):
     """A mount whose ACL keeps other clients out."""
     return new_mount(options=[CLOSED, *request.param])

@@ -43,9 +43,11 @@ ALONE = {
 }
 
 
-def test_the_tutorial(bench, new_network):
+@pytest.mark.parametrize("mask", ["022", pytest.param("077", marks=pytest.mark.slow)])
+def test_the_tutorial(bench, new_network, mask):
     names = ["web1", "web2"]
-    play_on(bench, Machines(bench, new_network(names), names, []), {TUTORIAL: "web1"})
+    before = [Step(f"umask {mask}", name, []) for name in names]
+    play_on(bench, Machines(bench, new_network(names), names, []), {TUTORIAL: "web1"}, before=before)
 
 
 def test_the_shell(bench, new_server):
