@@ -15,24 +15,30 @@
 
 /* ---- for a follower -------------------------------------------------------------------------- */
 
-bool roster_is_outdated(const struct roster_member *own, const struct report *status)
-{
-    return status->state == REPORT_APPLIED && !report_has_content(&own->record, status->version);
-}
-
-/* A record that cannot be read is replaced, which loses only its time. */
+/* A record that cannot be read is replaced, which loses only its time. Returns only an outage. */
 static int load(struct roster_member *own, const struct group *g, const char *path)
 {
-    int err = group_make_quiet_directory(g->members);
+    int err = mount_check_session(g->hosts);
+    if (!err && own->role == ROSTER_LASTING) {
+        err = group_make_quiet_directory(g->members);
+    }
     err = err ? err : files_read_report(path, &own->record);
-    if (mount_is_outage(mount_name_outage(g->members, err))) {
+    if (mount_is_outage(mount_name_outage(g->hosts, err))) {
         return err;
     }
-    own->state = own->record.state == REPORT_APPLIED ? ROSTER_STORED : ROSTER_UNSTORED;
-    if (own->state == ROSTER_UNSTORED) {
+    bool exists = own->record.state != REPORT_NONE;
+    bool is_valid = exists && own->record.state != REPORT_UNKNOWN;
+    if (own->role == ROSTER_EPHEMERAL && exists) {
+        exists = unlink(path) != 0; /* a record that must stay is at least kept true */
+    }
+    if (!is_valid) {
         own->record = (struct report){ .state = REPORT_PENDING };
     }
     snprintf(own->record.host, sizeof(own->record.host), "%s", g->name);
+    own->state = is_valid ? ROSTER_STORED : ROSTER_UNSTORED;
+    if (!exists && own->role != ROSTER_LASTING) {
+        own->state = ROSTER_NO_RECORD;
+    }
     return 0;
 }
 
@@ -41,6 +47,10 @@ static int store(struct roster_member *own, const struct group *g, const char *p
     int fd = open(path, O_WRONLY | O_CLOEXEC);
     int err = fd < 0 ? -errno : files_overwrite_report(fd, &own->record);
     files_close(fd);
+    if (err == -ENOENT && own->role != ROSTER_LASTING) {
+        own->state = ROSTER_NO_RECORD;
+        return 0;
+    }
     if (err == -ENOENT) {
         err = group_make_quiet_directory(g->members);
         err = err ? err : files_store_report(path, &own->record);
@@ -57,30 +67,35 @@ static bool needs_store(const struct roster_member *own, const struct group *g, 
     return own->state == ROSTER_UNSTORED || (access(path, F_OK) != 0 && errno == ENOENT);
 }
 
+static void note_refusal(struct roster_member *own, const struct group *g, int err)
+{
+    own->state = ROSTER_REFUSED;
+    own->had_directory = access(g->members, F_OK) == 0;
+    if (err != own->error) {
+        say("the group will not notice if this host is absent, because it cannot write in %s: %s%s",
+            g->members, say_reason(err),
+            err == -EACCES ? "; give that directory the ACL of turns" : "");
+    }
+    own->error = err;
+}
+
 void roster_keep(struct roster_member *own, const struct group *g, const struct report *status,
                  struct monitor *m)
 {
     char *path = xasprintf("%s/%s", g->members, g->name);
     int err = own->state == ROSTER_UNREAD ? load(own, g, path) : 0;
-    if (!err && roster_is_outdated(own, status)) {
-        report_set_content(&own->record, status->version, time(NULL));
-        own->state = ROSTER_UNSTORED;
+    if (!err && own->state != ROSTER_NO_RECORD) {
+        bool has_changed = report_update_record(&own->record, status, time(NULL));
+        /* A record that was refused vouches for nothing new, so one attempt a version suffices. */
+        if (has_changed && (own->state != ROSTER_REFUSED || status->state == REPORT_APPLIED)) {
+            own->state = ROSTER_UNSTORED;
+        }
+        err = needs_store(own, g, path) ? store(own, g, path) : 0;
     }
-    if (!err && needs_store(own, g, path)) {
-        err = store(own, g, path);
-    }
-    if (err == -ENOENT || err == -ESTALE || mount_is_outage(mount_name_outage(g->members, err))) {
+    if (err == -ENOENT || err == -ESTALE || mount_is_outage(mount_name_outage(g->hosts, err))) {
         monitor_look_again(m);
     } else if (err) {
-        own->state = ROSTER_REFUSED;
-        own->had_directory = access(g->members, F_OK) == 0;
-        if (err != own->error) {
-            say("the group will not notice if this host is absent, because it cannot write %s: "
-                "%s%s",
-                path, say_reason(err),
-                err == -EACCES ? "; give that directory the ACL of turns" : "");
-        }
-        own->error = err;
+        note_refusal(own, g, err);
     }
     free(path);
 }
@@ -115,6 +130,29 @@ int roster_list(struct roster_list *list, const struct group *g)
     return list->denial ? 0 : err;
 }
 
+static void add_absent(struct census *c, const char *name, const struct report *record)
+{
+    char date[32] = "";
+    struct tm utc;
+    const time_t since = (time_t)record->since_s;
+    bool has_content = report_has_content(record, c->version);
+    const char *what = "its record cannot be read";
+    if (record->state == REPORT_APPLIED) {
+        what = has_content ? "has had this version since "
+                           : "lacks this version, and has had its own since ";
+        strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&since, &utc));
+    } else if (record->state == REPORT_PENDING) {
+        what = "has never applied a version";
+    } else if (record->state == REPORT_RUNNING) {
+        what = "may have any version, because it left during a reload";
+    } else if (record->state == REPORT_FAILED) {
+        what = "may have any version, because it had failed when it left";
+    }
+    char *message = xasprintf("%s%s", what, date);
+    census_add_absent(c, name, !has_content, message);
+    free(message);
+}
+
 int roster_add_absent(const struct roster_list *list, const struct group *g, struct census *c)
 {
     int err = 0;
@@ -132,7 +170,7 @@ int roster_add_absent(const struct roster_list *list, const struct group *g, str
             err = 0;
         }
         if (!err && (record.state != REPORT_NONE || access(path, F_OK) == 0)) {
-            census_add_absent(c, name, &record);
+            add_absent(c, name, &record);
         }
         free(path);
     }

@@ -14,6 +14,12 @@
 
 /* ---- for a follower -------------------------------------------------------------------------- */
 
+enum roster_role {
+    ROSTER_LASTING,
+    ROSTER_ONCE,      /* keeps an existing record true, but creates none */
+    ROSTER_EPHEMERAL, /* removes a record that an earlier follower of this name has left */
+};
+
 enum roster_state {
     ROSTER_UNREAD, /* the record of an earlier follower of this name has yet to be read */
     ROSTER_UNSTORED,
@@ -21,21 +27,21 @@ enum roster_state {
     /* The record was refused. It is tried again with the next version, or when GROUP/members
      * appears or disappears. */
     ROSTER_REFUSED,
+    ROSTER_NO_RECORD, /* this follower keeps none */
 };
 
-/* One host's record. A zeroed struct is ready for use. */
+/* One host's record. To initialize it, set `role` and zero the other fields. */
 struct roster_member {
+    enum roster_role role;
     enum roster_state state;
     struct report record;
     bool had_directory; /* in ROSTER_REFUSED: whether GROUP/members existed */
     int error;          /* the last error that was printed */
 };
 
-/* Returns true if `status` says that the host has applied content that its record lacks. */
-bool roster_is_outdated(const struct roster_member *own, const struct report *status);
 /* Brings the record up to date with the host's `status`, and recreates it if it has been removed.
- * Only a follower that has joined may call this, since only it owns its name. A failure is printed,
- * and stops nothing. */
+ * Call this only once the host has joined, since the name may otherwise be another host's. A
+ * failure is printed, and stops nothing. */
 void roster_keep(struct roster_member *own, const struct group *g, const struct report *status,
                  struct monitor *m);
 /* Watches for the removal of this host's record. */

@@ -48,8 +48,8 @@ def test_rollout_that_misses_a_host_names_it_and_stays(group, zk):
     assert before <= since_of(zk, "h0") <= time.time()
     since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(since_of(zk, "h0")))
     for done in group.publish("v2"), wait(group):
-        assert (done.returncode, done.stdout) == (3, f"h1 applied\nh0 absent: has had another version since {since}\n")
-        assert f"remove its file from {group.mount.path}/rollout/members" in done.stderr
+        assert (done.returncode, done.stdout) == (3, f"h1 applied\nh0 absent: lacks this version, and has had its own since {since}\n")
+        assert f"removing its file from {group.mount.path}/rollout/members" in done.stderr
     assert (zk.get("/conf")[0], group.having("v2"), states_of(zk)[-1]) == (b"v2\n", 1, "applied")
     group.start(1).await_hosts(2)
     assert wait(group).returncode == 0 and group.having("v2") == 2
@@ -75,12 +75,51 @@ def test_absent_host_does_not_disturb_a_rollback(group, zk):
     assert (done.returncode, done.stdout.count("h0 absent"), zk.get("/conf")[0]) == (1, 1, b"v1\n")
 
 
+def test_host_that_dies_during_a_reload_is_not_taken_to_have_the_restored_value(group, zk):
+    group.start(2).mark("waits", "h1")
+    group.mark("hangs", "h0")
+    group.set("v2")
+    wait_for("it reloads", lambda: group.ran("v2"))
+    group.followers["h0"].kill9()
+    group.unmark("hangs", "h0")
+    group.set("v1")
+    group.unmark("waits", "h1")
+    wait_for("it has left", lambda: os.listdir(group.mount / "rollout/hosts") == ["h1"])
+    done = wait(group)
+    assert done.returncode == 3 and "h0 absent: may have any version, because it left during a reload" in done.stdout
+
+
+def test_host_whose_file_was_changed_is_not_taken_to_have_the_value(bench, group):
+    group.start(2)
+    bench.path("h0").write_text("edited")
+    wait_for("it has noticed", lambda: "h0 failed" in wait(group).stdout)
+    stop(group, "h0")
+    done = wait(group)
+    assert done.returncode == 3 and "h0 absent: may have any version, because it had failed" in done.stdout
+
+
+@pytest.mark.parametrize("reload", [[], ["--", "true"]], ids=["before-the-service", "timer"])
+def test_once_keeps_an_existing_record_true(ctl, group, reload):
+    stop(group.start(2), "h0")
+    assert group.publish("v2").returncode == 3
+    assert ctl.run("follow", *group.common, "--name", "h0", "--to", "h0", "--once", "--settle", 0, *reload).returncode == 0
+    wait_for("it has left", lambda: os.listdir(group.mount / "rollout/hosts") == ["h1"])
+    assert (wait(group).returncode, group.publish("v1").returncode) == (0, 3)
+
+
+def test_host_that_becomes_ephemeral_retires_itself(group, zk):
+    stop(group.start(1), "h0")
+    group.start(1, "--ephemeral")
+    assert members_of(zk) == []
+
+
 def test_record_keeps_the_last_good_version_and_its_time_through_a_restart(group, zk):
     stop(group.start(1), "h0")
     record = re.sub(rb"since \d+", b"since 1000", zk.get("/rollout/members/h0")[0])
     zk.set("/rollout/members/h0", record)
     group.mount.sync()
-    group.start(1).set("bad")
+    group.start(1).mark("refuses", "h0")
+    group.set("v2")
     assert wait(group).returncode == 1
     assert zk.get("/rollout/members/h0")[0] == record
 

@@ -138,7 +138,9 @@ static void test_record_of_a_member_has_a_stable_format_and_ignores_retries(void
     struct buf bytes = BUF_EMPTY;
     (void)state;
     assert_false(report_has_content(&record, ""));
-    report_set_content(&record, "8c2f-0x1c", 1800000000);
+    struct report status = { .state = REPORT_APPLIED, .version = "8c2f-0x1c" };
+    assert_true(report_update_record(&record, &status, 1800000000));
+    assert_false(report_update_record(&record, &status, 1800000001));
     report_format(&record, &bytes);
     char *formatted = buf_take_str(&bytes);
     assert_string_equal(formatted, text);
@@ -148,6 +150,23 @@ static void test_record_of_a_member_has_a_stable_format_and_ignores_retries(void
     assert_true(report_has_content(&record, "8c2f-0x99"));
     assert_false(report_has_content(&record, "8c2-0x1c"));
     assert_false(report_has_content(&record, "8c2f0-0x1c"));
+}
+
+static void test_record_vouches_for_no_content_during_an_install_or_after_a_failure(void **state)
+{
+    const struct report applied = { .state = REPORT_APPLIED, .version = "old-0x1" };
+    (void)state;
+    for (enum report_state next = REPORT_PENDING; next <= REPORT_HELD; next++) {
+        struct report record = { .state = REPORT_PENDING };
+        const struct report status = { .state = next, .version = "new-0x1" };
+        bool is_untouched = next == REPORT_PENDING || next == REPORT_REFUSED || next == REPORT_HELD;
+        report_update_record(&record, &applied, 1);
+        assert_int_equal(report_update_record(&record, &status, 2), !is_untouched);
+        assert_int_equal(report_has_content(&record, applied.version), is_untouched);
+        report_update_record(&record, &applied, 3);
+        assert_true(report_has_content(&record, applied.version));
+        assert_int_equal(record.since_s, next == REPORT_APPLIED ? 3 : 1);
+    }
 }
 
 static void test_only_an_undecided_host_with_a_known_source_follows_another(void **state)
@@ -261,6 +280,7 @@ int main(void)
         cmocka_unit_test(test_script_is_terminated_killed_and_given_up),
         cmocka_unit_test(test_report_has_a_stable_format),
         cmocka_unit_test(test_record_of_a_member_has_a_stable_format_and_ignores_retries),
+        cmocka_unit_test(test_record_vouches_for_no_content_during_an_install_or_after_a_failure),
         cmocka_unit_test(test_only_an_undecided_host_with_a_known_source_follows_another),
         cmocka_unit_test(test_long_message_is_cut_between_characters),
         cmocka_unit_test(test_failed_abandoned_or_unknown_turn_holds_the_version),

@@ -682,9 +682,7 @@ static void test_absent_hosts_that_lack_the_version_count_against_the_limit(void
         struct census c = take_census(cases[i].running);
         enum tolerance_verdict verdict = tolerance_judge(&t, &c, 0);
         for (int n = 0; n < cases[i].missed + cases[i].current; n++) {
-            struct report record = { 0 };
-            report_set_content(&record, n < cases[i].missed ? previous_version : new_version, 1);
-            census_add_absent(&c, "absent", &record);
+            census_add_absent(&c, "absent", n < cases[i].missed, "");
         }
         assert_int_equal(c.counts.missed, cases[i].missed);
         assert_int_equal(tolerance_judge(&t, &c, 0), verdict);
