@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import socket
 from urllib.parse import quote
 from urllib.request import urlopen
 
@@ -94,6 +95,8 @@ def test_haproxy_outlasts_expired_sessions_and_a_boot_without_the_list(bench, ct
     wait_for("haproxy ends", lambda: not bench.pids_of("haproxy"))
     zk.delete("/web")
     bench.path("haproxy.pid").write_text(f"{os.getpid()}\n")
+    with socket.create_server(("127.0.0.1", front)):
+        assert balance().wait() == 1
     balance()
     served_by("ab")
     register("a")
