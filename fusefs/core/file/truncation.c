@@ -30,16 +30,13 @@ static bool ends_in_line(const struct value *v)
     return v->len == 0 || v->bytes[v->len - 1] == '\n';
 }
 
-/* Returns true if `now` is the base, or the base with something appended. A longer value can also
- * be a rewrite, as when "10" replaces "1", so only whole lines count as evidence. The same bytes in
- * a new version are a touch in a log, whereas a script may well save a flag's old value again. */
-static bool continues_base(const struct handle *h, const struct value *now)
+/* Returns true if `now` has the bytes of the base, as after a touch, or has been appended to it. A
+ * longer value can also be a rewrite, as when "10" replaces "1", so only a whole line is evidence
+ * of an append. */
+static bool continues_base(const struct value *base, const struct value *now)
 {
-    const struct value *base = h->value;
-    if (now->len == base->len) {
-        return now->mzxid == base->mzxid || (h->writer.appends && value_is_prefix(base, now));
-    }
-    return ends_in_line(base->len > 0 ? base : now) && value_is_prefix(base, now);
+    return value_is_prefix(base, now) &&
+           (now->len == base->len || ends_in_line(base->len > 0 ? base : now));
 }
 
 size_t truncation_removes(const struct handle *h, const struct value *now)
@@ -47,7 +44,7 @@ size_t truncation_removes(const struct handle *h, const struct value *now)
     if (!truncation_is_based(h)) {
         return now->len;
     }
-    if (continues_base(h, now)) {
+    if (continues_base(h->value, now)) {
         return h->value->len;
     }
     return h->draft.len > 0 ? now->len : 0;

@@ -10,6 +10,7 @@
  * has changed since that version, the save stores:
  *
  *      others have appended to its lines   their bytes, and then the handle's bytes
+ *      it has only been touched            the handle's bytes
  *      any other change                    the handle's bytes, or nothing if it has none
  */
 #include <stdbool.h>

@@ -65,7 +65,7 @@ def test_truncation_keeps_its_version_through_a_takeover(new_mount, zk):
 
 
 @pytest.mark.settings()
-@pytest.mark.parametrize("theirs, left", [(b"later", b"later"), (b"old\n", b"old\n"), (b"old\nlater\n", b"later\n"), (None, b"")])
+@pytest.mark.parametrize("theirs, left", [(b"later", b"later"), (b"old\n", b""), (b"old\nlater\n", b"later\n"), (None, b"")])
 def test_late_truncation_keeps_the_write_of_another_host(bench, new_mount, tap, zk, theirs, left):
     zk.create("/f", b"old\n")
     mount = new_mount(hosts=tap.hosts, options=PATIENT)
