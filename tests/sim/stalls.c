@@ -95,9 +95,9 @@ struct cast {
 static struct node *draw_running(struct world *w, const struct node *except)
 {
     for (;;) {
-        struct node *n = &w->nodes[world_below(w, w->plan.server_count)];
-        if (n->is_up && n != except) {
-            return n;
+        int64_t i = world_below(w, w->plan.server_count);
+        if (w->nodes[i].is_up && &w->nodes[i] != except) {
+            return &w->nodes[i];
         }
     }
 }
