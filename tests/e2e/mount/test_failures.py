@@ -273,36 +273,24 @@ def test_daemon_that_crashes_under_all_kinds_of_use(bench, server, new_mount, zk
 
 
 @pytest.mark.no_sanitizer("RLIMIT_AS does not limit a sanitizer's allocator as it limits malloc")
-def test_daemon_that_gets_no_memory(bench, mount, zk):
+def test_daemon_that_gets_no_memory(bench, new_mount, zk):
     """The write that finds none says so; everything else goes on, and nothing half is written."""
     bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"value")
-    mount.shows("f")
+    # The room holds any small allocations and new threads, whose failure would abort the daemon, but not the file.
+    room, size = 32 << 20, 256 << 20
+    mount = new_mount(options=[f"max_data={2 * size}"])
     daemon = mount.process.pid
-
-    def leave_room(buffers):
-        """Buffers are whole MiB. The half is left for the small allocations, whose failure aborts the daemon."""
-        used = int(Path(f"/proc/{daemon}/statm").read_text().split()[0]) * 4096
-        limit = used + (buffers << 20) + (512 << 10)
-        return resource.prlimit(daemon, resource.RLIMIT_AS, (limit, resource.RLIM_INFINITY))
-
-    unlimited = leave_room(buffers=32)
-    descriptors = []
-    with pytest.raises(OSError) as error:
-        for _ in range(900):  # each writer has a buffer of its own
-            descriptors.append(os.open(mount / "f", os.O_WRONLY))
-            os.write(descriptors[-1], b"w" * 900_000)
-    assert error.value.errno == errno.ENOMEM
-    leave_room(buffers=0)  # a thread that has started meanwhile may have taken most of the half
-    fails_with(errno.ENOMEM, os.close, descriptors.pop())
-    with open(mount / "f", "rb", buffering=0) as file:
-        assert file.read(100) == b"value"  # the daemon allocates as much as a read asks for
+    used = int(Path(f"/proc/{daemon}/statm").read_text().split()[0]) * resource.getpagesize()
+    unlimited = resource.prlimit(daemon, resource.RLIMIT_AS, (used + room, resource.RLIM_INFINITY))
+    descriptor = os.open(mount / "f", os.O_WRONLY)
+    os.write(descriptor, b"half")
+    fails_with(errno.ENOMEM, os.pwrite, descriptor, b"w", size)
+    fails_with(errno.ENOMEM, os.close, descriptor)
+    assert (mount / "f").read_bytes() == b"value"
     assert "f" in os.listdir(mount.path)
     resource.prlimit(daemon, resource.RLIMIT_AS, unlimited)
     assert zk.get("/f")[0] == b"value"
-    for descriptor in descriptors:
-        with contextlib.suppress(OSError):
-            os.close(descriptor)
     mount.write("f", b"new")
     assert zk.get("/f")[0] == b"new"
 
