@@ -9,6 +9,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness.bench import ZKFS
 from harness.files import fails_with
+from harness.sasl import DIGEST, section, server_of
 from harness.waiting import wait_for
 
 pytestmark = [pytest.mark.watches, pytest.mark.apache_ci]
@@ -194,8 +195,13 @@ LOCAL = make_acl("ip", "127.0.0.1", all=True)
     make_acl("sasl", "a,b", read=True), make_acl("sasl", "a:r\nworld:anyone", read=True), make_acl("sasl", '"quoted" ', read=True),
 ], ids=lambda entry: repr(entry.id.id[:12]))
 @pytest.mark.parametrize("server_kind", ["zkserver"])
-def test_copy_keeps_an_acl_with_any_id(bench, mount, zk, entry):
+def test_copy_keeps_an_acl_with_any_id(bench, new_server, new_mount, entry):
+    jaas = bench.path("jaas.conf")
+    jaas.write_text(section("Server", DIGEST, user_bob="secret"))
+    server = server_of(new_server, "zkserver", jaas).start()
+    zk = server.client()
     zk.create("/f", b"secret", acl=[LOCAL, entry])
+    mount = new_mount(hosts=server.hosts)
     bench.run(["cp", "-a", mount / "f", mount / "copy"])
     assert zk.get_acls("/copy")[0] == [LOCAL, entry]
 
