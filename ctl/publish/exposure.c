@@ -99,7 +99,8 @@ static void advise_on_mode(struct readers limit, bool is_regrouped, const char *
             "then run `chgrp %u %s && chmod g+rX %s`",
             (unsigned)limit.group, to, to);
     } else {
-        say("  to keep it secret, use a mount that stores this mode");
+        say("  to keep it secret, use a mount that stores this mode; after an upgrade, reload "
+            "the mount");
     }
 }
 
@@ -107,7 +108,8 @@ static void advise_on_acl(const struct dir_entry *e, const char *from, const cha
 {
     if (has_private_acl(e)) {
         say("  to keep it secret, first %srun `setfattr -n user.zk.acl -v \"$(getfattr "
-            "--absolute-names --only-values -n user.zk.acl %s)\" %s`",
+            "--absolute-names --only-values -n user.zk.acl %s)\" %s` on a mount that "
+            "this ACL admits",
             exists ? "" : "create an empty file there, and ", from, to);
     } else if (exists) {
         say("  to keep it secret, first give it a private ACL, as with `setfattr -n user.zk.acl -v "
@@ -199,9 +201,10 @@ static int finish(struct check *c, int err, bool *is_safe)
 /* Compares the file `e` of the source with a target that admits these users and has this ACL.
  * Logins are compared only within one mount, because a copy between two applications or ensembles
  * is meant to get other logins. */
-static void compare(struct check *c, const struct dir_entry *e, struct readers users, char *acl)
+static void compare(struct check *c, const struct dir_entry *e, struct readers users,
+                    const char *acl)
 {
-    const struct protection target = { .acl = acl };
+    const struct protection target = { .acl = (char *)acl };
     const struct dir_entry *cause = find_stricter(c, e, users);
     if (cause) {
         refuse(c, (struct finding){ LEAK_BY_MODE, cause }, e, users);

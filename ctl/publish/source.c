@@ -16,7 +16,9 @@ void source_init(struct source *s, const char *operand, const struct place *targ
                  const struct place *history)
 {
     struct stat st;
-    s->path = files_absolute(strcmp(operand, "-") == 0 ? "/dev/stdin" : operand);
+    bool is_input = strcmp(operand, "-") == 0;
+    char *input = is_input ? realpath("/dev/stdin", NULL) : NULL;
+    s->path = input ? input : files_absolute(is_input ? "/dev/stdin" : operand);
     s->shares_mount = stat(s->path, &st) == 0 && st.st_dev == target->device;
     char *real = history->path ? realpath(s->path, NULL) : NULL;
     char *parent = real ? files_parent(real) : NULL;

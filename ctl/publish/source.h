@@ -11,7 +11,7 @@
 
 /* It is safe to pass a zeroed struct to source_fini. */
 struct source {
-    char *path;            /* absolute, and /dev/stdin for standard input */
+    char *path;            /* absolute; /dev/stdin if standard input has no name */
     bool is_saved;         /* it is one of the values in the history of --history */
     bool shares_mount;     /* it is on the mount of the published path */
     struct dir_value file; /* for a single file, one entry with its permissions */

@@ -11,7 +11,7 @@ from kazoo.security import make_acl, make_digest_acl
 from harness.bench import REPO
 from harness.ctl import ZKFSCTL, await_log
 from harness.publishing import Group, entries_of, make, start_followers, states_of, words_of
-from harness.waiting import wait_for
+from harness.waiting import holds_for, wait_for
 
 HEADER = b"zkfsctl 1\nfile ../conf\n\n"
 REFUSED_SAVE = "File too large"
@@ -326,6 +326,19 @@ def test_rollback_skips_the_rejected_value_of_a_killed_publisher(bench, ctl, mou
     bench.path("hold-b").unlink()
     assert ctl.run(*words_of(mount, group=True), stdin="bad too").returncode == 1
     assert zk.get("/conf")[0] == b"old" and states_of(zk) == ["found", "failed", "failed", "restored"]
+
+
+def test_next_publisher_awaits_the_host_that_still_tries_a_killed_value(bench, ctl, mount, zk):
+    group = Group(ctl, mount).start(1)
+    bench.sh("echo bad 1 >one; echo bad 2 >two")
+    group.mark("hangs", "h0")
+    killed = ctl.start(*group.words("one"))
+    wait_for("the host reloads", lambda: group.ran("bad 1") == 1)
+    killed.kill9()
+    publisher = ctl.start(*group.words("two"))
+    waits = holds_for(0.5, lambda: zk.get("/conf")[0] == b"bad 1\n")
+    group.unmark("hangs", "h0")
+    assert (waits, publisher.wait(), zk.get("/conf")[0]) == (True, 1, b"v1\n") and ctl.lines("reloads").count("h0 bad 1") == 1
 
 
 def test_rollback_restores_an_unfinished_value_that_the_hosts_have_applied(ctl, mount, zk):

@@ -242,7 +242,7 @@ def test_secret_that_one_wave_would_expose_reaches_no_wave(bench, ctl, new_mount
     bench.sh(f"umask 077; printf secret >key; chmod 600 {waves.root}/canary/value {waves.root}/east/value")
     assert waves.run_source("key", options=["--expose"]) == 1 and "west/value" in waves.said and "publishing to wave" not in waves.said
     done = bench.run(["sh", "-c", '"$@" <key', "sh", *waves.words("-", options=["--expose"])], env=waves.environment, check=False)
-    assert done.returncode == 1 and waves.values() == ["v1"] * 3
+    assert done.returncode == 1 and f"chmod a+r {bench.path('key')}`" in done.stderr and waves.values() == ["v1"] * 3
     (waves.root / "west/value").chmod(0o600)
     assert waves.run_source("key", "false", ["--expose"]) == 1 and "taking wave canary back" in waves.said and waves.values() == ["v1"] * 3
 

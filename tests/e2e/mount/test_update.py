@@ -244,7 +244,7 @@ def test_list_does_not_reach_past_a_read_only_mount(bench, tree, mount, zk, prot
     assert "the caller has something mounted below the directory" in mount.process.log()
     bench.path("source").mkdir()
     bench.path("source/a").write_text("new")
-    published = bench.run(f"{sandbox} {ZKFSCTL} publish source {mount / 'd'}", shell=True, check=False)
+    published = bench.run(f"{sandbox} {ZKFSCTL} publish --delete source {mount / 'd'}", shell=True, check=False)
     assert published.returncode == 69 and "something is mounted below the directory" in published.stderr
     assert state(zk) == before
     assert result_of(bench, mount / "d/empty.d", sandbox, "mkdir 0755 x") == "applied"
