@@ -467,6 +467,7 @@ def find_wrong_cells(bench, tap, new_mount):
         ("default", "unread", "created"),
         ("default", "unread", "recreated"),
         ("default", "unread", "directory recreated"),
+        ("allow_other", "unread", "recreated"),
         ("posix,allow_other", "reread", "link recreated"),
         ("posix,allow_other", "reread", "directory became link"),
     ],
