@@ -38,7 +38,7 @@ def wait_until_copied(mount):
     wait_for("the disk cache is current", lambda: mount.session()["cache"] == "current")
 
 
-@pytest.mark.parametrize("options", [[], ["posix"]], ids=["plain", "posix"])
+@pytest.mark.parametrize("options", [[], ["posix"], ["allow_other"]], ids=["plain", "posix", "allow_other"])
 def test_boot_from_a_released_disk_cache_and_downgrade(bench, new_mount, tap, zk, released, options):
     bench.expect_log(r" WARN +cache no server answers; serving the copy")
 
@@ -52,7 +52,7 @@ def test_boot_from_a_released_disk_cache_and_downgrade(bench, new_mount, tap, zk
     zk.create("/app/binary", bytes(range(256)) * 1000, makepath=True)
     old = boot("old", released, TIMEOUT)
     script = "mkdir empty many; for n in $(seq 120); do echo $n >many/$n; done; : >nothing; echo 1 >changed"
-    if options:
+    if "posix" in options:
         script += "; chmod 640 changed; chown 5:6 changed; ln -s changed link"
     bench.sh(f"set -e; cd {old.path}/app; {script}")  # with cwd= the tap's threads would wait for the chdir
     wait_until_copied(old)
@@ -168,7 +168,6 @@ def test_a_released_daemon_serves_on_if_the_new_options_are_unfit(bench, new_mou
     mount = new_mount(program=released, options=[*PATIENT, *reversed(kernel), "posix", *lock_dir])
     with Users(mount, new_mount("other", options=lock_dir), zk) as users:
         assert "refuses this identity" in refusal("posix", *lock_dir, f"auth_file={auth}")
-        assert "without posix" in refusal(*lock_dir)
         assert "lock_dir= cannot change" in refusal("posix", *([] if lock_dir else ["lock_dir=/locks"]))
         refused = run("remount", "umask=077")
         assert refused.returncode != 0 and "umask=0077" in refused.stderr
@@ -204,3 +203,21 @@ def test_watchers_and_the_disk_cache_survive_a_takeover_from_a_released_daemon(b
     assert tree_on_disk(mount / "app") == {"same": b"1", "changed": b"22", "created": b"3"}
     zk.set("/app/same", b"later")
     watcher.wait("app/same", "CLOSE_WRITE")
+
+
+def test_upgrade_keeps_public_files_readable_and_closes_private_ones(bench, new_mount, released):
+    def reads():
+        user = ["setpriv", "--reuid=1001", "--regid=1001", "--clear-groups", "cat"]
+        return [bench.run([*user, mount / name], check=False).stdout for name in ("d/public", "d/key", "closed/f")]
+
+    for folder in bench.folder, bench.folder.parent:
+        folder.chmod(0o755)
+    script = "mkdir d; mkdir -m 700 closed; echo 1 >d/public; echo 2 >d/key; echo 3 >closed/f; chmod 600 d/key"
+    bench.sh(f"set -e; umask 022; cd {new_mount('writer', options=['posix']).path}; {script}")
+    mount = new_mount(program=released, options=[*PATIENT, "allow_other"])
+    assert reads()[0] == "1\n"
+    mount.program = ZKFS
+    mount.take_over()
+    assert reads()[0] == "1\n"
+    mount.sync()
+    assert reads() == ["1\n", "", ""]
