@@ -196,3 +196,14 @@ def test_pins_of_other_logins_are_removed(bench, server, zk, new_mount):
     assert zk.get_children(ROOT)
     bench.run([ZKCLI, "-server", server.hosts, "deleteall", ROOT])
     assert not zk.exists(ROOT)
+
+
+def test_pins_stay_out_of_the_top_directory_if_their_own_is_open(server, zk, new_mount):
+    zk.create("/app", None)
+    zk.create("/zookeeper/zkfs", None)
+    zk.set_acls("/zookeeper", READ_ACL_UNSAFE)
+    mount = new_mount(hosts=f"{server.hosts}/app")
+    mount.write("f", b"x")
+    for mode in 0o600, 0o400:
+        os.chmod(mount / "f", mode)
+    assert zk.get_children("/app") == ["f"] and len(zk.get_children("/zookeeper/zkfs")) == 2
