@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/acl_argument.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/proto/acl_reader.h"
+#include "common/redact.h"
 #include "common/xalloc.h"
 
 /* In zkCli's words where it has any. */
@@ -14,7 +16,12 @@ static char *describe_fault(const struct acl_reader *r)
         return xstrdup(acl_fault_text(r->fault));
     }
     if (r->fault == ACL_FAULT_FORM) {
-        return xasprintf("%.*s does not have the form scheme:id:perm", len, r->entry);
+        char *entry = xstrndup(r->entry, r->entry_len); /* it may be USER:PASSWORD */
+        char *shown = strncmp(entry, "world:", 6) == 0 ? xstrdup(entry) : redact_value(entry);
+        char *fault = xasprintf("%s does not have the form scheme:id:perm", shown);
+        free(shown);
+        free(entry);
+        return fault;
     }
     if (r->fault == ACL_FAULT_PERMS && r->letter > ' ' && r->letter <= '~') {
         return xasprintf("Unknown perm type: %c", r->letter);
