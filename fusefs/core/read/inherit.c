@@ -54,11 +54,11 @@ const struct inheritance *inherit_derive(const struct core *core, const struct A
         return &inheritance_open;
     }
     struct inheritance *made = xcalloc(1, sizeof(*made));
-    if (shown && acl_combine(shown, NULL, &made->grants) == 0) {
+    if (shown) {
         struct ACL_vector acl = { 0, try_calloc((size_t)shown->count + 1, sizeof(struct ACL)) };
-        if (acl.data && pass_on(core, &made->grants, &acl)) {
-            (void)acl_combine(&acl, NULL, &made->acl);
-        }
+        made->lacks_memory =
+            !acl.data || acl_combine(shown, NULL, &made->grants) != 0 ||
+            (pass_on(core, &made->grants, &acl) && acl_combine(&acl, NULL, &made->acl) != 0);
         free(acl.data);
     }
     return made;

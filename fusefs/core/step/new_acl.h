@@ -7,6 +7,8 @@
  * znode inherits from its directory, as read/inherit.h has last read it. A znode whose parent has
  * no inode, such as an entry of a lock queue, inherits from the nearest directory that has one.
  */
+#include <stdbool.h>
+
 #include <zookeeper/zookeeper.h>
 
 struct core;
@@ -15,6 +17,7 @@ struct core;
 struct inheritance {
     struct ACL_vector grants; /* the directory's own, as the server has shown them */
     struct ACL_vector acl;    /* empty if the server hides grants that a new znode would need */
+    bool lacks_memory;        /* `acl` is empty for that reason */
 };
 
 /* Stands for the open ACL, so that most directories need no allocation. */

@@ -203,17 +203,16 @@ static void format_kernel(struct record *r, struct inode_kernel *kernel)
     }
 }
 
-static void format_asked_owner(struct record *r, struct inode *inode)
+static void format_asked(struct record *r, struct inode *inode)
 {
-    const struct inode_local_writes *local = inode_local(inode);
-    if (record_number(r, local->has_asked_owner)) {
-        uint32_t uid = (uint32_t)record_number(r, local->asked_uid);
-        uint32_t gid = (uint32_t)record_number(r, local->asked_gid);
+    struct metadata m = inode_local(inode)->asked;
+    if (record_number(r, m.state == METADATA_VALID)) {
+        FIELD(m.mode);
+        FIELD(m.uid);
+        FIELD(m.gid);
+        m.state = METADATA_VALID;
         if (!r->log) {
-            struct inode_local_writes *restored = inode_need_local(inode);
-            restored->has_asked_owner = true;
-            restored->asked_uid = uid;
-            restored->asked_gid = gid;
+            inode_need_local(inode)->asked = m;
         }
     }
 }
@@ -298,7 +297,7 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
         inode_need_local(inode)->finish = finish == FINISH_LEFT ? FINISH_LEFT : FINISH_DUE;
     }
     FIELD(inode->metadata.changes);
-    format_asked_owner(r, inode);
+    format_asked(r, inode);
 }
 
 /* ---- open files ------------------------------------------------------------------------------ */

@@ -84,7 +84,7 @@ def test_what_a_writer_prepares_does_not_make_an_empty_znode(folder, mount, zk, 
         prepare(fd)
     os.write(fd, b"value")
     os.close(fd)
-    [(kind, path)] = mount.changes()
+    [(kind, path)] = [change for change in mount.changes() if not change[1].startswith("/zookeeper/")]  # a private mode has a pin
     assert (kind, zk.get(path)[0]) == ("create", b"value")
 
 

@@ -97,6 +97,29 @@ def test_default_mount_stores_a_chmod_that_hides_a_file(new_mount, zk, shell, re
     assert zk.get_acls("/f")[0] == zk.get_acls("/d")[0] == OPEN_ACL_UNSAFE and reads(there, "f") == "secret"
 
 
+def test_order_of_chmod_and_chown_does_not_matter(new_mount, zk, shell):
+    """perl -i sets the mode of its copy first, and sed -i the owner."""
+    mount = new_mount(options=["allow_other", f"gid={GROUP}", "umask=007"])
+    shell(mount, "cp $TEXT a; chmod 640 a; chgrp 1002 a; cp $TEXT b; chgrp 1002 b; chmod 640 b")
+    shell(mount, "cp $TEXT public; chmod 644 public; chgrp 1002 public")
+    assert [stored(zk, path) for path in ("/a", "/b", "/public")] == [(0o640, 0, 1002), (0o640, 0, 1002), None]
+    shell(mount, f"perl -i -pe s/t/T/ a; sed -i s/t/T/ a; chgrp {GROUP} b; chgrp 1002 b")
+    assert stored(zk, "/a") == stored(zk, "/b") == (0o640, 0, 1002)
+    user = ["setpriv", "--reuid=1002", "--regid=1002", f"--groups={GROUP}"]
+    shell(mount, "install -m 600 $TEXT c; chgrp 1002 c; chmod 640 c; perl -i -pe s/t/T/ c", user)
+    assert stored(zk, "/c") == (0o640, 1002, 1002)
+
+
+def test_chown_does_not_bring_back_a_mode_that_another_host_has_removed(new_mount, zk, shell):
+    here, there = new_mount("here"), new_mount("there")
+    shell(here, "cp $TEXT f; chmod 600 f")
+    there.sync()
+    shell(there, "chmod 644 f")
+    here.sync()
+    shell(here, "stat f; chown 1000 f")
+    assert stored(zk, "/f") is None
+
+
 def test_default_mount_leaves_no_trace(bench, mount, zk, shell):
     bench.sh("mkdir -p tree/sub; cp text tree/sub/f; chown -R 1000:1000 tree")
     shell(mount, "cp -p ../tree/sub/f f; rsync -a ../tree/ d; sed -i s/t/T/ f; umask 077; mkdir e; echo x >e/f")
@@ -125,7 +148,7 @@ def test_zkfsctl_shares_its_own_files_whatever_the_umask(bench, new_mount, zk, s
     shell(mount, "cp $TEXT conf; umask 077; $ZKFSCTL lock a/job -- true; $ZKFSCTL follow conf --to ../copy --group g --name h --once")
     assert [stored(zk, path) for path in ("/a", "/a/job", "/g", "/g/hosts")] == [None] * 4
     shell(mount, "mkdir -m 700 closed; $ZKFSCTL lock closed/job --directory -- true; umask 077; echo x | $ZKFSCTL enqueue queue")
-    assert [stored(zk, path) for path in ("/closed/job", "/queue")] == [(0o700, 0, 0)] * 2
+    assert [stored(zk, path) for path in ("/closed/job", "/queue", "/queue/item-0000000000")] == [(0o700, 0, 0), None, (0o600, 0, 0)]
 
 
 def test_list_stores_a_private_mode_and_respects_one(bench, new_mount, zk, shell):
@@ -253,6 +276,8 @@ def test_older_descriptor_misses_later_versions_while_it_is_shut_out(new_mount, 
         assert reread() == ["Permission denied", "secret"]
         shell(here, "chmod 644 f")
         assert reread() == ["secret"] * 2
+        shell(there, "chmod 640 f; printf later >f; cat f; rm f")
+        assert reread()[0] == "Permission denied"
 
 
 # Opens the file as another user, in a new thread for each line of input, and prints what it could read.

@@ -246,9 +246,9 @@ def test_an_ordinary_user_mounts_hears_events_and_unmounts(bench):
         chmod 600 auth
         mkdir bob checked
         ./zkfs -o auth_file=auth $hosts bob
-        ./zkfs -o default_permissions $hosts checked
         echo 3 > bob/g
         setfattr -n user.zk.acl -v "$(printf 'auth::cdrwa\\nworld:anyone:r')" bob/g
+        ./zkfs -o default_permissions $hosts checked # only now, since no watch reports a new ACL
         stat -c %A checked/g
         # Of another file: what has happened to g so far may be told late.
         inotifywait -q -e create --include new checked > heard &

@@ -192,7 +192,7 @@ class Cluster:
         for _, _, identity in acl:
             if found := METADATA.fullmatch(identity):
                 kind, access = "link" if found[4] else kind, (int(found[1], 8), int(found[2]), int(found[3]))
-        return Entry(kind, data or b"", access)
+        return Entry(kind, data or b"", access if self.setup.is_posix else ())
 
 
 def other(host):
