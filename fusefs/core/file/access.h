@@ -22,8 +22,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include <stdint.h>
-#include <sys/types.h>
 
 #include "common/proto/metadata.h"
 
