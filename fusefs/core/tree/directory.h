@@ -49,6 +49,9 @@ struct inode_directory {
     bool is_listing_used;
     /* True if a daemon that this one has taken over from let the kernel cache a missing name. */
     bool has_negative_entries;
+    /* True if the disk cache could not list the directory. Its first listing then announces the
+     * entries, so that a watcher learns when they have become readable. */
+    bool was_unlistable;
     bool is_listing_saved; /* the listing has been saved for a daemon that takes over the mount */
     /* True if some children of the directory have not been read yet, and were therefore left out of
      * the state that is saved for a daemon that takes over the mount. */
