@@ -14,13 +14,6 @@ static int read_counters(const char *path, struct lock_rival *out)
     return err ? err : mount_read_number(path, "aversion", &out->aversion);
 }
 
-/* A stored chmod or chown sets the ACL, and creates and deletes one child to notify other mounts.
- * Only further changes prove a real child. */
-static bool has_had_child(int64_t child_changes, int64_t acl_changes)
-{
-    return child_changes > 2 * acl_changes;
-}
-
 /* The parents that Curator creates are empty, or hold the address of their creator. */
 static bool has_value_of_parent(int fd)
 {
@@ -34,7 +27,7 @@ static bool has_value_of_parent(int fd)
 int lock_rival_check(const char *path, int fd, struct lock_rival *out)
 {
     int err = read_counters(path, out);
-    if (!err && has_had_child(out->cversion, out->aversion) && has_value_of_parent(fd)) {
+    if (!err && mount_proves_child(out->cversion, out->aversion) && has_value_of_parent(fd)) {
         return -CTL_EPARENT;
     }
     return err;
@@ -44,5 +37,5 @@ bool lock_rival_has_come(const char *path, const struct lock_rival *before)
 {
     struct lock_rival now;
     return read_counters(path, &now) == 0 && now.czxid == before->czxid &&
-           has_had_child(now.cversion - before->cversion, now.aversion - before->aversion);
+           mount_proves_child(now.cversion - before->cversion, now.aversion - before->aversion);
 }

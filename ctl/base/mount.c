@@ -158,10 +158,14 @@ int mount_undo_if_denied(const char *path, int err)
     return err;
 }
 
+bool mount_proves_child(int64_t child_changes, int64_t acl_changes)
+{
+    return (uint32_t)child_changes > 2 * acl_changes;
+}
+
 /* Returns 0 if the path is an idle parent, -ENOTDIR if it is not, or another -errno if only a
  * server could tell and none has answered. A znode that has had children counts as a parent unless
- * it stores a mode, or chmod can explain them: each one that is stored sets the ACL, and then
- * creates and deletes a child. */
+ * it stores a mode. */
 static int check_idle_parent(const char *path)
 {
     struct stat st;
@@ -172,7 +176,7 @@ static int check_idle_parent(const char *path)
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || listxattr(path, NULL, 0) <= 0 ||
         mount_read_number(path, "cversion", &child_changes) != 0 ||
         mount_read_number(path, "aversion", &acl_changes) != 0 ||
-        (uint32_t)child_changes <= 2 * acl_changes) {
+        !mount_proves_child(child_changes, acl_changes)) {
         return -ENOTDIR;
     }
     int err = mount_read_number(path, "hasMode", &has_mode);

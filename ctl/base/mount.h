@@ -14,6 +14,9 @@
 int mount_check(const char *path);
 /* Returns true if the path, or its nearest existing ancestor, is on a read-only mount. */
 bool mount_is_read_only(const char *path);
+/* Returns true if these changes of a znode's cversion and aversion prove that it has had a child.
+ * Each stored chmod or chown sets the ACL, and creates and deletes a child to notify mounts. */
+bool mount_proves_child(int64_t child_changes, int64_t acl_changes);
 /* Returns true if the path seems to be an idle parent. This is a znode that an application uses as
  * a directory, but that appears as a file because it has data and currently no children. Curator
  * leaves such znodes behind. A znode counts if it has had children, and stores no mode. */
