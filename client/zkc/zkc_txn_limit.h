@@ -47,8 +47,6 @@ struct zkc_txn_limit {
     bool has_seen_subject;
     /* True once the client has warned that a write may be too long for the server. */
     bool has_warned;
-    /* The client warns of a rejected probe again only if a write may need a jute.maxbuffer above
-     * this value. */
 };
 
 /* Searches an ACL that was read from the server for the client's own identities, to learn how the

@@ -12,8 +12,7 @@
  * against a cached mode that another host has changed since. An open therefore first reads the
  * directories that have no watch. If a directory's mode has just changed, each thread that the new
  * mode may exclude gets ESTALE once, which makes the kernel walk the path again. The daemon cannot
- * deny access by itself, because it does not know the
- * directory in which the path walk began.
+ * deny access by itself, because it does not know the directory in which the path walk began.
  *
  * Once a file's own mode has changed, the kernel may check an open against the old one, so the
  * daemon checks each opener too. A descriptor that was opened earlier keeps its version, but gets

@@ -14,8 +14,8 @@
  * the quota's room, and an outage does not fail it.
  *
  * Only a server knows whether it enforces a quota, whether an address in an ACL matches, or whether
- * it accepts the ACL of a new file. If the
- * answer depends on that, the change is tried in a multi that cannot succeed.
+ * it accepts the ACL of a new file. If the answer depends on that, the change is tried in a multi
+ * that cannot succeed.
  *
  * The functions named save_check_defers_ return true if the operation has failed, or if it will be
  * restarted when the answer has arrived.
