@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "common/buf.h"
+#include "common/redact.h"
 #include "common/xalloc.h"
 
 enum { READ_BYTES = 1 << 16 };
@@ -73,7 +75,11 @@ bool data_file_read(const char *name, char **data, int *len)
     bool is_stdin = strcmp(name, "-") == 0;
     FILE *file = is_stdin ? stdin : fopen(name, "re");
     if (!file) {
-        return complain(name, strerror(errno));
+        const char *cause = strerror(errno);
+        char *shown = redact_path(name);
+        complain(shown, cause);
+        free(shown);
+        return false;
     }
     struct buf all = BUF_EMPTY;
     bool ok = read_all(file, name, &all);
