@@ -264,8 +264,9 @@ def learner_is_right(talk, learner, leader):
     assert kinds(learner[1:2]) == ["ACKEPOCH"][: len(learner) - 1]
     assert f"LearnerInfo{{serverid={talk.learner.sid}, protocolVersion=65536," in learner[0].text
     # 0x8 says that its history has never had a user's znode, which must hold before its first epoch.
+    # 0x20 says that it is in doubt, which these servers are only if they join late with an empty disk.
     bits = 0x5 if " origin=" in learner[0].text else 0x1
-    allowed = [bits | 0x8] if learner[0].zxid == 0 else [bits, bits | 0x8]
+    allowed = [bits | 0x8, bits | 0x28] if learner[0].zxid == 0 else [bits, bits | 0x8]
     assert any(f" understands={value:#x} " in learner[0].text for value in allowed) == (talk.learner.kind == "zkserver")
     both_ours = talk.learner.kind == talk.leader.kind == "zkserver"
     assert (' database="#database=1,' in leader[0].text) == both_ours
