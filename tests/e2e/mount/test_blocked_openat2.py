@@ -7,6 +7,7 @@ import pytest
 from harness.mounts import metric
 from harness.seccomp import without
 from harness.servers import Host
+from harness.waiting import wait_for
 
 WARNING = "openat2 is not available"
 
@@ -28,4 +29,5 @@ def test_lost_events_get_one_warning(bench, zk, new_mount, error):
         mount.sync()
         assert mount.read("d/f") == value
     assert metric(mount, "zkfs_events_failed_total") >= 2
+    wait_for("the warning is written", lambda: WARNING in mount.process.log())
     assert mount.process.log().count(WARNING) == 1

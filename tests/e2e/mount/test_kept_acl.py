@@ -327,7 +327,7 @@ def test_erased_mode_is_logged(bench, zk, new_mount, shell):
     zk.set_acls("/f", PRIVATE)
     zk.set("/f", b"new")
     wait_for("the mount has seen it", lambda: stat.S_IMODE(os.stat(mount / "f").st_mode) != 0o600)
-    assert mount.process.log().count("erased the mode and owner path=/f: they were mode=0600 uid=0 gid=0") == 1
+    wait_for("one warning", lambda: mount.process.log().count("erased the mode and owner path=/f: they were mode=0600 uid=0 gid=0") == 1)
 
 
 def test_copy_of_a_directorys_data_is_a_file(bench, mount, zk):

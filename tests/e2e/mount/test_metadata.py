@@ -440,7 +440,7 @@ def test_invalid_metadata_grants_nothing(bench, here, zk, entries):
     assert "Permission denied" in bench.run([*USER, "cat", here / "f"], check=False).stderr
     zk.set("/f", b"w")
     here.sync()
-    assert here.process.log().count("cannot parse the metadata") == 1
+    wait_for("one warning", lambda: here.process.log().count("cannot parse the metadata") == 1)
     os.chmod(here / "f", 0o640)
     assert acl(zk, "/f") == [*OPEN_ACL_UNSAFE, entry(0o640)]
 
