@@ -27,8 +27,20 @@ LEFT_OUT = {
     "recipes.leader.TestLeaderLatch#testCallbackNotifyLeader": "counts callbacks before its executor has run the last one",
     "recipes.leader.TestLeaderLatch#testNoServerAtStart": "its listener wakes the test before it counts the election",
     "recipes.leader.TestLeaderLatch#testResettingOfLeadershipAfterConcurrentLeadershipChange": "does not wait for its own thread to start",
+    "recipes.locks.TestInterProcessSemaphoreCluster#testKilledServerWithEnsembleProvider": "wakes the test before it counts the lease",
     "recipes.queue.TestBoundedDistributedQueue#testMulti": "the queue's bound is approximate, and the test's is exact",
     "recipes.queue.TestDistributedDelayQueue#testSimple": "consumes before all puts have ended; also fails on Apache's server",
+}
+LEFT_OUT |= {
+    f"imps.TestEnabledSessionExpiredState#test{name}": "its set-up starts the client before it listens for the connection"
+    for name in (
+        "InjectedWatchedEvent",
+        "KillSession",
+        "ReconnectWithoutExpiration",
+        "ResetCausesLost",
+        "SessionExpirationFromTimeout",
+        "SessionExpirationFromTimeoutWithRestart",
+    )
 }
 # These classes test only the client.
 NO_SERVER = {
