@@ -184,7 +184,7 @@ def test_hidden_members_have_their_client_port_in_a_key(files, key):
 )
 def test_members_keep_their_client_ports_for_reconfig(values):
     variables = read_variables(f"--set={values}")
-    assert variables["ZOO_SERVERS"].count(";2181") == 3 and "clientPort" not in variables["ZOO_CFG_EXTRA"]
+    assert variables["ZOO_SERVERS"].count(";2181") == 3 and "clientPort" not in variables.get("ZOO_CFG_EXTRA", "")
 
 
 def test_the_shutdown_delay_outlasts_a_dns_cache_except_for_a_sole_member():
