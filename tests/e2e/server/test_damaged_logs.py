@@ -46,6 +46,7 @@ class Stopped:
         conn = self.server.raw()
         create(conn, sorted(ALL))
         self.server.kill9()
+        self.mark = (self.files / "ackedZxid").read_bytes()
         (self.files / "ackedZxid").unlink()  # so that the server accepts the loss of txns
         if snapshot_zxid:
             self.take_snapshot(snapshot_zxid)
@@ -264,6 +265,17 @@ def test_last_zxid_needs_the_log_or_a_valid_snapshot(bench, stopped):
     os.truncate(s.log, s.offset(10))
     done = tool(bench, "last-zxid", s.server.config)
     assert done.stdout == "0x9\n" and f"{snapshot} does not count" in done.stderr
+
+
+def test_last_zxid_warns_of_a_log_that_has_lost_its_end(bench, stopped):
+    s = stopped()
+    (s.files / "ackedZxid").write_bytes(s.mark)
+    os.truncate(s.log, s.offset(10))
+    done = tool(bench, "last-zxid", s.server.config)
+    assert done.stdout == "0x9\n" and f"has acknowledged zxid {COUNT:#x}" in done.stderr
+    (s.files / "ackedZxid").unlink()
+    (s.files / "inDoubt").touch()
+    assert "may lack acknowledged txns" in tool(bench, "last-zxid", s.server.config).stderr
 
 
 @pytest.mark.parametrize("kind", ["value", "head", "length"])

@@ -114,7 +114,7 @@ static void hear_invitation(struct fixture *f, struct departure departure)
     struct buf text = BUF_EMPTY;
     buf_append_str(&text, "server.2=h2:1:2:participant\nversion=0\n#since=6400000000");
     departure_print(&departure, &text);
-    buf_append_str(&text, "\n#invited=1");
+    buf_append_str(&text, "\n#invited=2");
     const struct notification n = { .state = STATE_LEADING,
                                     .leader = 2,
                                     .peer_epoch = 101,
@@ -152,10 +152,11 @@ static void test_F14_a_member_with_a_new_write_refuses_in_every_role(void **stat
     append(&f, (struct txn_step){ OP_CREATE, OLD_SESSION, "/paid" });
     hear_invitation(&f, departure);
     assert_true(find(&f, ZAB_DO_TELL_REFUSAL) >= 0 && f.z.is_serving);
+    assert_true(find(&f, ZAB_DO_SEND_VOTE) >= 0);
     step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
     assert_int_equal(f.z.role, STATE_LOOKING);
     hear_invitation(&f, departure);
-    assert_true(find(&f, ZAB_DO_TELL_REFUSAL) >= 0);
+    assert_true(find(&f, ZAB_DO_TELL_REFUSAL) >= 0 && find(&f, ZAB_DO_SEND_VOTE) < 0);
     assert_int_equal(f.z.ensemble.active->voter_count, 3);
     fini(&f);
 }
