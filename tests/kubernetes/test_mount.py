@@ -95,7 +95,7 @@ def test_rollout_undo_and_deleted_pod(node, users):
     "values, command, cause",
     [
         ("mount.image=debian:12-slim", "describe pod", "executable file not found"),
-        ("mount.options={mistyped}", "logs", "mistyped"),
+        ("mount.options={mistyped}", "logs", "unknown option"),
         ("mount.options={ro}", "logs", "cannot change to ro"),
     ],
 )
