@@ -68,7 +68,8 @@ static void answer_live(struct question *q)
 static void answer_ready(struct question *q)
 {
     struct http_request *r = (struct http_request *)q;
-    bool is_ready = q->view.is_serving && !q->view.is_read_only;
+    /* A load balancer would otherwise close the connections that a recess keeps. */
+    bool is_ready = (q->view.is_serving && !q->view.is_read_only) || q->view.is_in_recess;
     respond(r, is_ready ? 0 : HTTP_SERVICE_UNAVAILABLE, text_plain,
             is_ready              ? "ready\n"
             : q->view.is_disk_bad ? "not ready: the disk fails or hangs\n"

@@ -59,32 +59,6 @@ void handover_hold_sync(struct zab *z, const struct request *req)
     list_push_back(&z->handover.held, &held_request_new(req)->line);
 }
 
-/* What a learner has sent to the old leader and has got no answer to stands in front of what came
- * later. The leader has proposed none of it: it would have been delivered by now. */
-static void hold_forwarded(struct zab *z, struct list *line)
-{
-    while (!list_is_empty(line)) {
-        struct list *last = line->prev;
-        list_remove(last);
-        list_push_front(&z->handover.held, last);
-    }
-}
-
-static void hold_own_syncs(struct zab *z)
-{
-    list_for_each (it, &z->leader.syncs) {
-        const struct leader_sync *s = list_entry(it, struct leader_sync, line);
-        if (s->link == 0) {
-            const struct request req = { .cxid = s->cxid,
-                                         .type = OP_SYNC,
-                                         .body = SLICE_EMPTY,
-                                         .ids = VEC_NULL,
-                                         .origin = s->origin };
-            handover_hold_sync(z, &req);
-        }
-    }
-}
-
 /* It is closing its session, or still there to hear the answer. A request of a client that has gone
  * to another server would take its session back from there (W6). */
 static bool is_wanted(const struct handover_filter *filter, const struct request *req)
@@ -94,17 +68,15 @@ static bool is_wanted(const struct handover_filter *filter, const struct request
 
 void handover_resume(struct zab *z, const struct handover_filter *filter)
 {
-    struct list line, *it;
-    if (z->handover.phase != HANDOVER_MOVING) {
-        return;
-    }
+    struct list line;
     list_init(&line);
-    while ((it = list_pop_front(&z->handover.held)) != NULL) {
-        list_push_back(&line, it);
+    list_move_all(&z->recess.held, &line);
+    if (z->handover.phase == HANDOVER_MOVING) {
+        list_move_all(&z->handover.held, &line);
+        z->handover.phase = HANDOVER_NONE;
     }
-    z->handover.phase = HANDOVER_NONE;
-    while (!list_is_empty(&line)) {
-        struct held_request *h = list_entry(line.next, struct held_request, line);
+    struct held_request *h;
+    while ((h = held_line_first(&line)) != NULL) {
         if (is_wanted(filter, &h->req)) {
             zab_take_request(z, &h->req);
         }
@@ -445,10 +417,11 @@ static void move(struct zab *z)
     o->phase = HANDOVER_MOVING;
     election_settle(&z->election, o->successor, z->history.logged_zxid, o->round);
     if (z->role == STATE_LEADING) {
-        hold_own_syncs(z);
+        leader_hold_own_syncs(z, &o->held);
     } else {
-        hold_forwarded(z, &z->learner.syncs);
-        hold_forwarded(z, &z->learner.requests);
+        /* The old leader has proposed none of these writes: they would have been delivered by now. */
+        held_line_prepend(&o->held, &z->learner.syncs);
+        held_line_prepend(&o->held, &z->learner.requests);
         learner_end(z);
     }
     if (leads_on) {

@@ -109,8 +109,8 @@ struct handover_filter {
     bool (*is_wanted)(const void *arg, const struct request *req);
     const void *arg;
 };
-/* Starts the requests that were held and are still wanted, once the new role serves and its tree has everything
- * (ZAB_ON_RESUME). */
+/* Starts the requests that a hand-over or a recess has held and that are still wanted, once the new role serves and its
+ * tree has everything (ZAB_ON_RESUME). */
 void handover_resume(struct zab *z, const struct handover_filter *filter);
 
 #endif

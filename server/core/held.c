@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/proto/opcode.h"
 #include "common/xalloc.h"
 
 static struct slice copy_slice(uint8_t *to, struct slice s)
@@ -31,6 +32,22 @@ void held_request_free(struct held_request *h)
 {
     list_remove(&h->line);
     free(h);
+}
+
+/* The end of a session that the leader calls expired has cxid 0, as its beginning has. */
+bool held_is_answered_by(const struct held_request *h, const struct txn_header *txn)
+{
+    return txn->session_id == h->req.session_id && txn->cxid == h->req.cxid &&
+           (txn->type == h->req.type || txn->type == OP_ERROR);
+}
+
+void held_line_prepend(struct list *line, struct list *earlier)
+{
+    while (!list_is_empty(earlier)) {
+        struct list *last = earlier->prev;
+        list_remove(last);
+        list_push_front(line, last);
+    }
 }
 
 void held_line_clear(struct list *line)

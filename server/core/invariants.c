@@ -34,6 +34,7 @@ static const char *of_serving(const struct zab *z, const struct zab_marks *befor
     const struct history *h = &z->history;
     int64_t next = first_in_flight(h);
     RULE(z->role != STATE_LOOKING, "clients are not served during an election");
+    RULE(!z->recess.is_on, "a recess ends before clients are served");
     RULE(!z->is_disabled, "clients are not served from a disk that has failed (S13)");
     RULE(next > h->committed_zxid || next > h->synced_zxid,
          "clients are shown all that is committed and durable (S3)");

@@ -98,6 +98,8 @@ void leader_send_commit(struct zab *z, const struct handler *h, const struct pro
 void leader_send_held_commits(struct zab *z, struct handler *h);
 /* Begins a new round of pings to all learners that have been sent their history. */
 void leader_ping(struct zab *z);
+/* Whether a quorum, this server included, has answered this round of pings or a later one. */
+bool leader_is_confirmed(const struct zab *z, int64_t round);
 /* Takes in an ACK, of NEWLEADER or of proposals, and commits what that allows. */
 void leader_on_ack(struct zab *z, struct handler *h, int64_t zxid);
 /* Takes in the answer to a ping: it confirms this leader, and keeps the sessions alive that it names. */

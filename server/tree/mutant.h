@@ -46,6 +46,13 @@ enum zab_mutant {
     MUTANT_I6,   /* a history that began on an emptied disk is continued by a DIFF */
     MUTANT_H2,   /* what clients want during a hand-over is forgotten */
     MUTANT_H3,   /* what a learner has sent on is sent again, though it is committed */
+    MUTANT_K1,   /* txns are delivered during a recess */
+    MUTANT_K2,   /* after a recess, writes that the history has are submitted again */
+    MUTANT_K3,   /* a move does not close the session's earlier connection */
+    MUTANT_K4,   /* a resumed connection writes before its move is delivered */
+    MUTANT_K5,   /* a server without contact keeps connections beyond their sessions */
+    MUTANT_P1,   /* a silent leader is awaited for syncLimit */
+    MUTANT_P2,   /* a learner leaves a silent leader without asking a quorum */
     MUTANT_R1,   /* a change of the members is committed by a quorum of the old ones alone */
     MUTANT_S1,   /* NEWLEADER is acked while the history is still on its way to the disk */
     MUTANT_S2,   /* proposals are acked before NEWLEADER */

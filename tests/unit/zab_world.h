@@ -244,17 +244,23 @@ static inline void lead_to_broadcast(struct fixture *f)
     assert_true(find(f, ZAB_DO_SERVE) >= 0);
 }
 
-/* The same of a server of our kind. */
-static inline void join_ours(struct fixture *f, int64_t link, int64_t sid, int64_t accepted_epoch)
+/* The same of a server of our kind, whose LearnerInfo has these bits. */
+static inline void join_with_bits(struct fixture *f, int64_t link, int64_t sid,
+                                  int64_t accepted_epoch, int32_t bits)
 {
     struct buf data = BUF_EMPTY;
     struct learner_info info = { sid, ZAB_PROTOCOL_VERSION, 0 };
     learner_info_encode(&data, &info);
-    put_int(&data, ZAB_UNDERSTANDS_HANDOVER);
+    put_int(&data, bits);
     step(f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = link });
     receive_from(f, link, ZAB_FOLLOWERINFO, zxid_make(accepted_epoch, 0),
                  (struct slice){ data.data, (int32_t)data.len });
     buf_fini(&data);
+}
+
+static inline void join_ours(struct fixture *f, int64_t link, int64_t sid, int64_t accepted_epoch)
+{
+    join_with_bits(f, link, sid, accepted_epoch, ZAB_UNDERSTANDS_HANDOVER);
 }
 
 /* Serves epoch 5, with 1 as its follower on link -1, which is ours. */

@@ -33,6 +33,8 @@ struct replication {
     struct snapshot_receiver *receiver; /* NULL unless a snapshot is being received */
     int64_t receiving_link;
     int64_t receiving_zxid;
+    struct quiet endangered;
+    int64_t clients_endangered; /* the peer's count after the last step */
     bool was_read_only; /* whether the server was in read-only mode when its mode was last logged */
     int64_t role_since_ms;        /* when the current role began, on the monotonic clock */
     struct loop_timer peer_check; /* runs while this server is in an election or is the leader */

@@ -132,8 +132,9 @@ def boot_until_one_leaves_the_silent_server(site, hosts, *options, tries=10):
 @pytest.mark.parametrize("fault", ["frozen", "black-holed"])
 @pytest.mark.parametrize("role", ["follower", "leader"])
 def test_silent_member_ends_no_job_and_fails_no_boot(bench, new_site, role, fault, kind):
-    session_s = SILENT_LEADER_SESSION_S if role == "leader" else SESSION_S
-    site = new_site(kind, **(SILENT_LEADER_TICK if role == "leader" else {}))
+    session_s = SILENT_LEADER_SESSION_S if (role, kind) == ("leader", "apache") else SESSION_S
+    leaders_ticks = SILENT_LEADER_TICK if kind == "apache" else {"tickTime": 2000, "initLimit": 10, "syncLimit": 5}
+    site = new_site(kind, **(leaders_ticks if role == "leader" else {}))
     hosts, follower = site.ensemble.hosts, site.ensemble.followers()[0]
     silent = site.ensemble.leader() if role == "leader" else follower
     mount = site.mount_on(silent.hosts, hosts, f"session_timeout={session_s}")
@@ -149,7 +150,7 @@ def test_silent_member_ends_no_job_and_fails_no_boot(bench, new_site, role, faul
     outlast_lease(session_s)
     assert mount.session()["server"] not in ("-", silent.hosts)
     assert (other / "service/instance").exists()
-    assert role == "leader" or other.stats()["zkfs_reconnects_total"] == 0
+    assert (role, kind) == ("leader", "apache") or other.stats()["zkfs_reconnects_total"] == 0
     site.finish(jobs)
     wait_for("the item is done", lambda: not list((other / "queue").glob("[!.]*")))
     assert site.ctl.lines("started").count("consume") == 1 and consumer.is_running()

@@ -109,7 +109,8 @@ class Conversation:
 
     def _resume(self, name, seen):
         old = self.conns[name]
-        conn = next(self.servers).tcp()
+        server = next(self.servers)
+        conn = server.tcp()
         conn.session = conn.connect(
             timeout=SESSION_MS,
             session=old.session.session,
@@ -120,6 +121,9 @@ class Conversation:
         if conn.session is None:
             return "refused"
         same = conn.session.session == old.session.session
+        if same and self.pacers and server.kind == "apache":
+            # A leader of ours records the move in a txn. A failed write uses up the same zxid.
+            assert self.pacers[0].err(z.SET_DATA, z.set_body("/no-such-znode", b"")) != 0
         return ("resumed", same, conn.session.timeout, conn.session.read_only)
 
     def close(self, name):

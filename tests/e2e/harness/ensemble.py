@@ -28,7 +28,7 @@ SESSION_MS = 40000
 TICK = {"tickTime": 200, "initLimit": 100, "syncLimit": 50, "maxSessionTimeout": SESSION_MS}
 # For a test that waits for these limits to expire. It must tolerate an election at any moment.
 SHORT_LIMITS = {"initLimit": 20, "syncLimit": 5}
-# What docs/mount/failures.md recommends against a silent leader.
+# What docs/mount/failures.md recommends for Apache's servers against a silent leader.
 SILENT_LEADER_TICK = {"tickTime": 500, "initLimit": 40, "syncLimit": 4, "maxSessionTimeout": 40000}
 SILENT_LEADER_SESSION_S = 30
 # A limit, in ticks, that expires only after every wait has failed.

@@ -3,8 +3,10 @@
 libzookeeper client read, write and watch throughout, and Scene.finish checks their history."""
 import pytest
 
+from harness import rawzk as z
 from harness.bench import ZKSERVER
-from harness.config_forms import FORMS
+from harness.config_forms import FORMS, Tls
+from harness.ensemble import freeze
 from harness.members import everybody_has
 from harness.releases import released_program
 from harness.servers import SUPER
@@ -78,4 +80,26 @@ def test_upgrade_and_downgrade(new_scene, form_type):
     deployment = Deployment(new_scene, form_type, released_program("zkserver"))
     deployment.roll_to(ZKSERVER)
     deployment.roll_to(released_program("zkserver"))
+    deployment.finish()
+
+
+def test_an_upgraded_ensemble_keeps_its_clients_through_an_election(new_scene):
+    """The members use TLS, and the client has connected while the last release was leading."""
+    deployment = Deployment(new_scene, Tls, released_program("zkserver"))
+    ensemble = deployment.ensemble
+    old_leader, followers = ensemble.leader(), ensemble.followers()
+    for server in followers:
+        deployment.restart(server, ZKSERVER)
+    conns = {server: server.raw() for server in followers}
+    deployment.restart(old_leader, ZKSERVER)
+
+    leader = ensemble.leader()
+    [conn] = [conn for server, conn in conns.items() if server is not leader]
+    freeze(leader)
+    conn.request(z.CREATE, z.create_body("/once-", flags=2))
+    leader.kill9()
+    name = conn.result(z.CREATE)
+    leader.start(wait=False)
+    deployment.scene.heal(count=5)
+    assert [child for child in conn.ok(z.GET_CHILDREN, z.watched("/")) if child.startswith("once-")] == [name[1:]]
     deployment.finish()

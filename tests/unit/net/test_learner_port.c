@@ -99,7 +99,13 @@ static ssize_t on_raw(void *arg, int64_t id, const uint8_t *bytes, size_t len)
     return (ssize_t)taken;
 }
 
-static const struct learner_port_ops ops = { on_up, on_down, on_packet, on_raw };
+static void on_bytes(void *arg, int64_t id)
+{
+    (void)arg;
+    (void)id;
+}
+
+static const struct learner_port_ops ops = { on_up, on_down, on_packet, on_raw, on_bytes };
 
 static int setup(void **state)
 {

@@ -359,6 +359,10 @@ static void test_W6_ZAB_19_the_next_leader_knows_where_a_session_has_gone(void *
     put_long(&data, id);
     put_int(&data, 4000);
     receive_from(&f, -1, ZAB_REVALIDATE, -1, (struct slice){ data.data, (int32_t)data.len });
+    assert_true(sent(&f, ZAB_REVALIDATE, &p) >= 0);
+    assert_int_equal(p.zxid, zxid_make(5, 1)); /* of the move */
+    log_synced(&f);
+    receive_from(&f, -1, ZAB_ACK, zxid_make(5, 1), SLICE_NULL);
     ask_to_yield(&f);
     assert_true(sent(&f, ZAB_HANDOVER, &p) >= 0);
     buf_reset(&data);

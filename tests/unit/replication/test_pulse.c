@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* When a silent leader is left (ZAB-24), and how long a server counts as in contact (K5). */
+#include "tests/unit/zab_world.h"
+
+enum { BEAT_MS = 10, PATIENCE_BEATS = 5, SESSION_MS = 600 };
+
+static const char lost[] = "\n#lost=1,5,0";
+static const char asks[] = "\n#lost=1,5,1";
+
+static void beats(struct fixture *f, int count)
+{
+    for (int i = 0; i < count; i++) {
+        tick(f, BEAT_MS);
+    }
+}
+
+/* ---- a learner ------------------------------------------------------------------------------- */
+
+/* Joins leader 3 in epoch 5, whose first PULSE has this zxid. */
+static void join_leader(struct fixture *f, int64_t pulse)
+{
+    follow_again(f);
+    receive(f, ZAB_LEADERINFO, zxid_make(5, 0));
+    receive(f, ZAB_DIFF, at_4_10.last_zxid);
+    receive(f, ZAB_NEWLEADER, zxid_make(5, 0));
+    receive(f, ZAB_PULSE, pulse);
+    receive(f, ZAB_UPTODATE, -1);
+}
+
+static void follow_with(struct fixture *f, int64_t sid, int64_t pulse)
+{
+    init(f, sid, at_4_10);
+    f->z.config.beat_ms = BEAT_MS;
+    join_leader(f, pulse);
+}
+
+static void hear_with(struct fixture *f, int64_t from, const char *line)
+{
+    const struct notification n = { STATE_FOLLOWING,   LEADER, 0, 9, 5, NOTIFICATION_VERSION,
+                                    slice_of_str(line) };
+    step(f, (struct zab_event){ .type = ZAB_ON_NOTIFICATION, .notification = { from, &n } });
+}
+
+static bool votes_with(const struct fixture *f, const char *text)
+{
+    return find(f, ZAB_DO_SEND_VOTE) >= 0 &&
+           memmem(f->z.bytes.data, f->z.bytes.len, text, strlen(text)) != NULL;
+}
+
+/* Returns after how many beats of silence it leaves, if 2 has lost the leader all the time. */
+static int beats_until_it_leaves(struct fixture *f)
+{
+    int count = 0;
+    for (; f->z.role != STATE_LOOKING; count++) {
+        hear_with(f, 2, lost);
+        beats(f, 1);
+    }
+    return count;
+}
+
+static void test_P1_a_learner_leaves_a_leader_that_a_quorum_has_lost(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    assert_int_equal(beats_until_it_leaves(&f), PATIENCE_BEATS + 1);
+    assert_true(find(&f, ZAB_DO_RECESS) >= 0);
+    assert_true(votes_with(&f, lost));
+    fini(&f);
+}
+
+static void test_P2_a_learner_alone_only_asks(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    hear_with(&f, 2, lost); /* too long ago */
+    beats(&f, 20);
+    assert_true(votes_with(&f, asks));
+    assert_true(contact_is_adrift(&f.z));
+    hear_with(&f, 2, "");              /* it has restarted */
+    hear_with(&f, 2, "\n#lost=1,4,0"); /* another leader */
+    hear_with(&f, 4, lost);            /* an observer */
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+
+    receive(&f, ZAB_PULSE, f.now_ms);
+    assert_false(contact_is_adrift(&f.z));
+    hear_with(&f, 2, asks);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    assert_int_equal(find(&f, ZAB_DO_SEND_VOTE), -1);
+    fini(&f);
+}
+
+static void test_P2_an_observer_needs_a_quorum_of_the_voters(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 4, PULSE_BEAT);
+    beats(&f, PATIENCE_BEATS + 1);
+    hear_with(&f, 1, lost);
+    assert_int_equal(f.z.role, STATE_OBSERVING);
+    hear_with(&f, 2, lost);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
+static void test_P2_a_server_that_has_reloaded_is_no_witness(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    step(&f, (struct zab_event){ .type = ZAB_ON_DISK_FAILED });
+    assert_int_equal(find(&f, ZAB_DO_RECESS), -1);
+    step(&f, (struct zab_event){ .type = ZAB_ON_RELOADED });
+    assert_true(find(&f, ZAB_DO_SEND_VOTE) >= 0);
+    assert_false(votes_with(&f, "#lost"));
+    fini(&f);
+}
+
+static void test_ZAB_24_own_pauses_and_partial_packets_are_no_silence(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    tick(&f, 20 * BEAT_MS);
+    for (int i = 0; i < 8; i++) {
+        hear_with(&f, 2, lost);
+        beats(&f, 3);
+        step(&f, (struct zab_event){ .type = ZAB_ON_BYTES, .link = f.link });
+    }
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
+static void test_ZAB_24_patience_follows_sync_limit_and_doubles(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    f.z.config.sync_limit_ticks = 8;
+    const int patience[] = { 8, 8, 16, 32 };
+    for (int i = 0; i < 4; i++) {
+        assert_in_range(beats_until_it_leaves(&f), patience[i], patience[i] + 1);
+        join_leader(&f, PULSE_BEAT);
+    }
+    for (int i = 0; i < 9; i++) {
+        f.now_ms += TICK_MS;
+        receive(&f, ZAB_PULSE, f.now_ms);
+    }
+    assert_int_equal(beats_until_it_leaves(&f), 8 + 1);
+    fini(&f);
+}
+
+static void test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    receive(&f, ZAB_PULSE, PULSE_OFF);
+    assert_int_equal(beats_until_it_leaves(&f), SYNC_TICKS * TICK_MS / BEAT_MS);
+    assert_int_equal(find(&f, ZAB_DO_RECESS), -1);
+    fini(&f);
+}
+
+static void test_K5_hearing_the_leader_is_no_contact(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct quorum_packet report;
+    follow_with(&f, 1, PULSE_BEAT);
+    beats(&f, 1);
+    receive(&f, ZAB_PING, 0);
+    assert_true(sent(&f, ZAB_PULSE, &report) > sent(&f, ZAB_PING, &(struct quorum_packet){ 0 }));
+    receive(&f, ZAB_PULSE, report.zxid);
+    while (!contact_is_lost(&f.z) || !contact_endangers(&f.z, SESSION_MS)) {
+        beats(&f, 1);
+        receive(&f, ZAB_PING, 0);
+    }
+    assert_int_equal(f.now_ms - report.zxid, SESSION_MS / 2 + TICK_MS / 2);
+    receive(&f, ZAB_PULSE, f.now_ms);
+    assert_false(contact_is_lost(&f.z));
+
+    tick(&f, 4 * TICK_MS); /* its own pause */
+    assert_true(contact_is_overdue(&f.z));
+    assert_false(contact_is_lost(&f.z));
+    fini(&f);
+}
+
+/* ---- the leader ------------------------------------------------------------------------------ */
+
+/* Returns the zxid of the PULSE that the last step sends over the link, or INT64_MIN. */
+static int64_t pulse_to(const struct fixture *f, int64_t link)
+{
+    struct quorum_packet p;
+    for (int i = 0; i < f->z.action_count; i++) {
+        if (decode(f, i, &p) && p.type == ZAB_PULSE && f->z.actions[i].link == link) {
+            return p.zxid;
+        }
+    }
+    return INT64_MIN;
+}
+
+/* It has the link -sid, and is sent its history. */
+static void admit(struct fixture *f, int64_t sid, int32_t bits)
+{
+    join_with_bits(f, -sid, sid, 4, ZAB_UNDERSTANDS_HANDOVER | bits);
+    ack_epoch(f, -sid, 4, at_4_10.last_zxid);
+}
+
+static void lead_with_pulse(struct fixture *f)
+{
+    lead(f);
+    f->z.config.beat_ms = BEAT_MS;
+    admit(f, 1, ZAB_TAKES_PULSE);
+    receive_from(f, -1, ZAB_ACK, zxid_make(5, 0), SLICE_NULL);
+    struct quorum_packet p;
+    assert_in_range(sent(f, ZAB_PULSE, &p), 0, sent(f, ZAB_UPTODATE, &p));
+}
+
+static void test_ZAB_24_the_pulse_is_off_while_a_learner_does_not_take_it(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_with_pulse(&f);
+    beats(&f, 1);
+    assert_int_equal(pulse_to(&f, -1), PULSE_BEAT);
+    admit(&f, 2, 0);
+    assert_int_equal(pulse_to(&f, -1), PULSE_OFF);
+    receive_from(&f, -2, ZAB_ACK, zxid_make(5, 0), SLICE_NULL);
+    assert_false(sends(&f, ZAB_PULSE));
+    beats(&f, 1);
+    assert_false(sends(&f, ZAB_PULSE));
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -2 });
+    tick(&f, TICK_MS / 2);
+    assert_int_equal(pulse_to(&f, -1), PULSE_BEAT);
+    fini(&f);
+}
+
+static void test_K5_a_leader_without_a_quorum_confirms_no_report(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_with_pulse(&f);
+    beats(&f, 1);
+    int64_t pinged_ms = f.now_ms;
+    receive_from(&f, -1, ZAB_PING, 0, SLICE_EMPTY);
+    receive_from(&f, -1, ZAB_PULSE, 77, SLICE_NULL);
+    assert_int_equal(pulse_to(&f, -1), 77);
+    assert_false(contact_is_adrift(&f.z));
+
+    while (!contact_is_lost(&f.z) || !contact_endangers(&f.z, SESSION_MS)) {
+        beats(&f, 1);
+    }
+    assert_int_equal(f.now_ms - pinged_ms, 2 * SESSION_MS / 3 - BEAT_MS);
+    assert_int_equal(f.z.role, STATE_LEADING);
+    assert_true(contact_is_adrift(&f.z));
+    receive_from(&f, -1, ZAB_PING, 0, SLICE_EMPTY); /* of a round that began long ago */
+    receive_from(&f, -1, ZAB_PULSE, 78, SLICE_NULL);
+    assert_false(sends(&f, ZAB_PULSE));
+    fini(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_P1_a_learner_leaves_a_leader_that_a_quorum_has_lost),
+        cmocka_unit_test(test_P2_a_learner_alone_only_asks),
+        cmocka_unit_test(test_P2_an_observer_needs_a_quorum_of_the_voters),
+        cmocka_unit_test(test_P2_a_server_that_has_reloaded_is_no_witness),
+        cmocka_unit_test(test_ZAB_24_own_pauses_and_partial_packets_are_no_silence),
+        cmocka_unit_test(test_ZAB_24_patience_follows_sync_limit_and_doubles),
+        cmocka_unit_test(test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit),
+        cmocka_unit_test(test_K5_hearing_the_leader_is_no_contact),
+        cmocka_unit_test(test_ZAB_24_the_pulse_is_off_while_a_learner_does_not_take_it),
+        cmocka_unit_test(test_K5_a_leader_without_a_quorum_confirms_no_report),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
