@@ -349,17 +349,18 @@ def test_old_files_are_purged_by_default(new_server):
             (server.data / "version-2").glob("snapshot.*"), key=lambda f: int(f.suffix[1:], 16)
         )
 
+    def logs_up_to(snapshot, beyond=0):
+        logs = (server.data / "version-2").glob("log.*")
+        return [log for log in logs if int(log.suffix[1:], 16) <= int(snapshot.suffix[1:], 16) + beyond]
+
     wait_for("many writes", lambda: writer.acknowledged() > 4000)
     wait_for(lambda: f"{snapshots()}", lambda: 2 <= len(snapshots()) <= 4)
+    # Not after the kill, which can come when a purge has deleted several snapshots, and not yet their logs.
+    wait_for("older logs are gone", lambda: len(logs_up_to(snapshots()[0])) <= 1)
     server.kill9()
     writer.join()
     server.close_clients()
-    oldest = int(snapshots()[0].suffix[1:], 16)
-    logs = sorted(int(f.suffix[1:], 16) for f in (server.data / "version-2").glob("log.*"))
-    assert logs[0] <= oldest + 1, "the log behind the oldest kept snapshot is there"
-    # One of them holds the oldest snapshot's end. The kill may have come when a purge had deleted the next
-    # snapshot, and not its log yet.
-    assert len([log for log in logs if log <= oldest]) <= 2, "older logs are gone"
+    assert logs_up_to(snapshots()[0], beyond=1), "the log behind the oldest kept snapshot is there"
     server.start()
     assert writer.missing(server.raw()) == []
 
