@@ -91,9 +91,39 @@ static void read_again(struct tls_source *s, bool is_retry)
     free(error);
 }
 
+static bool is_in_force(const struct tls_context *c)
+{
+    enum tls_validity_state state = tls_validity_state(&c->validity, now_s());
+    return state == TLS_VALID || state == TLS_EXPIRES_SOON;
+}
+
+/* Reads the same files again while the certificate is not valid, because another entry of the key
+ * store may be valid by now. */
+static void choose_again(struct tls_source *s)
+{
+    struct tls_file_stamp now[TLS_SOURCE_FILES];
+    if (is_in_force(s->context) || clock_now_ms() < s->choice_ms) {
+        return;
+    }
+    s->choice_ms = clock_now_ms() + RETRY_MS;
+    stamp_all(s->options, now);
+    char *error = NULL;
+    struct tls_context *next =
+        memcmp(now, s->stamps, sizeof(now)) == 0 ? tls_context_load(s->options, &error) : NULL;
+    if (next && is_in_force(next)) {
+        tls_context_unref(s->pending);
+        s->pending = next;
+        use_pending(s, now_s());
+    } else {
+        tls_context_unref(next);
+    }
+    free(error);
+}
+
 static void set_timer(struct tls_source *s)
 {
-    loop_timer_set(s->loop, &s->timer, clock_now_ms() + (s->reloads ? LOOK_MS : EXPIRY_CHECK_MS));
+    bool is_calm = !s->reloads && tls_validity_state(&s->context->validity, now_s()) == TLS_VALID;
+    loop_timer_set(s->loop, &s->timer, clock_now_ms() + (is_calm ? EXPIRY_CHECK_MS : LOOK_MS));
 }
 
 /* The stamps are taken before the files are read: what changes meanwhile is seen the next time. */
@@ -117,6 +147,7 @@ static void look(void *arg)
     if (s->reloads) {
         look_at_files(s);
     }
+    choose_again(s);
     check_expiry(s);
     set_timer(s);
 }

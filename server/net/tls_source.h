@@ -7,7 +7,7 @@
  * looked at once a second, and when one has changed they are read again: connections from then on have the
  * new certificates, those that there are keep theirs. Files that cannot be used leave everything as it is,
  * with one line in the log, and are tried again every few seconds. A certificate that has expired or is not valid yet
- * does not replace a valid one.
+ * does not replace a valid one. Once the certificate has expired, another entry of its unchanged key store may take its place.
  * A certificate that is about to expire is logged once a day.
  *
  * It also says how much of a turn handshakes may take, for each costs a signature, of a millisecond with
@@ -44,6 +44,7 @@ struct tls_source {
     struct loop_timer timer;
     struct tls_file_stamp stamps[TLS_SOURCE_FILES]; /* of what was read last, or could not be */
     int64_t retry_ms;                 /* when to read the same files again; 0: they could be used */
+    int64_t choice_ms;                /* when the key store may next be searched for a valid entry */
     int64_t turn_ms;                  /* the turn that spent_us belongs to */
     int64_t spent_us;                 /* on handshakes */
 };

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Key stores and trust stores in the forms in which users save them: read as meant, or refused with file, line and cause."""
+import contextlib
 import resource
 import socket
 import ssl
@@ -137,6 +138,21 @@ def test_key_store_with_two_entries_presents_the_one_that_lasts(bench, new_serve
     texts = [entry.write(bench.path("store")).read_bytes() for entry in entries]
     bench.path("store").write_bytes(b"".join(texts if is_first else texts[::-1]))
     assert start_with_key_store(new_server, bench.path("store"))[1]() == der(entries[0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reloads", ["true", "false"])
+def test_staged_entry_takes_over_when_the_presented_one_expires(bench, new_server, reloads):
+    bench.expect_log("the certificate expire[sd]")
+    entries = [Identity("server", CA, [LOCALHOST], **dates) for dates in ({"until": 3}, {"since": 3})]
+    bench.path("store").write_bytes(b"".join([entry.write(bench.path("store")).read_bytes() for entry in entries]))
+    _, fetch = start_with_key_store(new_server, bench.path("store"), client__certReload=reloads)
+
+    def presents_second():
+        with contextlib.suppress(ssl.SSLCertVerificationError):
+            return fetch() == der(entries[1])
+
+    wait_for("the second entry is presented", presents_second, pause=0.2)
 
 
 @pytest.mark.apache
