@@ -60,6 +60,15 @@ def test_server_waits_for_a_disk_that_has_held_its_data(host, key):
     host.run("systemctl stop zkserver; umount '/srv/the disk'; rm /var/lib/zkserver.mounts; systemctl start zkserver")
 
 
+def test_server_waits_for_a_disk_that_has_held_a_link_to_its_data(host):
+    host.run("""install -d -o zkserver /srv/links /disk /data
+        ln -s /data /disk/current; ln -s srv/links/current /shortcut
+        echo dataDir=/shortcut/zk >>/etc/zkserver/zoo.cfg
+        mount --bind /disk /srv/links; systemctl start zkserver; systemctl stop zkserver; umount /srv/links""")
+    assert host.run("systemctl start zkserver", check=False).returncode != 0
+    assert "/srv/links is not mounted" in host.path("/services.log").read_text()
+
+
 def test_purge_keeps_the_data_and_their_owner(host):
     host.run("systemctl start zkserver; zkcli create /topic kept; systemctl stop zkserver; rm /usr/bin/zkserver")
     assert "/var/lib/zkserver stay" in host.run("sh /package/zkserver.postrm purge").stderr
@@ -72,3 +81,18 @@ def test_root_cannot_write_below_a_mount_point_that_the_unit_has_created(host):
     for script in "flock /mnt/zk/lock true", "echo local >/mnt/zk/file":
         assert "not permitted" in host.run(script, check=False).stderr
     assert host.run("systemctl start zkfs@mnt-zk; cat /mnt/zk/file").stdout == "shared\n"
+
+
+def test_mount_point_with_a_hyphen(host):
+    """systemd escapes the hyphen with a backslash, which it drops from the name of the settings, but not of the pid file."""
+    names = "name=$(systemd-escape --path /mnt/my-zk); unit=zkfs@$name"
+    host.run(f"""{names}; echo ZKFS_HOSTS=127.0.0.1 >"/etc/zkfs/$name.conf"
+        systemctl start zkserver; if systemctl start "$unit"; then exit 1; fi
+        ln -s "$name.conf" /etc/zkfs/mnt-myx2dzk.conf; systemctl start "$unit"; echo shared >/mnt/my-zk/file""")
+    assert read(host, "/file") == "shared"
+    for verb in "reload", "restart":
+        done = host.run(f"""{names}; old=$(systemctl show -P MainPID "$unit"); exec 3</mnt/my-zk/file
+            systemctl {verb} "$unit"; test "$(systemctl show -P MainPID "$unit")" != "$old"; cat <&3""")
+        assert done.stdout == "shared\n"
+    host.run(f"""{names}; systemctl stop "$unit"; test "$(systemctl show -P ActiveState "$unit")" = inactive""")
+    assert "not permitted" in host.run("flock /mnt/my-zk/lock true", check=False).stderr
