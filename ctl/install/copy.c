@@ -20,6 +20,10 @@
 
 enum { REMOVE_DEPTH_MAX = 128 };
 
+/* A copy with more entries is synced as a whole. That also waits for what other programs have
+ * written to the file system, so it does not pay for a small copy. */
+enum { SYNCED_SINGLY_MAX = 100 };
+
 static mode_t requested_mode(const struct copy_access *access, const struct content_entry *e)
 {
     mode_t mode = (mode_t)access->mode;
@@ -145,7 +149,7 @@ static int set_permissions(int fd, const struct content_entry *e, const char *li
 }
 
 static int write_entry(const struct content_entry *e, const char *path, const char *like,
-                       const struct copy_access *access)
+                       const struct copy_access *access, bool syncs)
 {
     int fd = -1;
     if (!S_ISDIR(e->mode)) {
@@ -160,29 +164,48 @@ static int write_entry(const struct content_entry *e, const char *path, const ch
     if (!err && like) {
         err = set_permissions(fd, e, like, access);
     }
-    if (!err && like && fsync(fd) != 0) {
+    if (!err && syncs && fsync(fd) != 0) {
         err = -errno;
     }
     return close(fd) != 0 && !err ? -errno : err;
 }
 
-int copy_write(const struct content *c, const char *path, const char *like,
-               const struct copy_access *access)
+static int write_entries(const struct content *c, size_t first, const char *path, const char *like,
+                         const struct copy_access *access, bool syncs)
 {
     int err = 0;
-    for (size_t i = 0; i < c->count && !err; i++) {
+    for (size_t i = first; i < c->count && !err; i++) {
         char *to = xasprintf("%s%s", path, c->entries[i].path);
         char *counterpart = like ? xasprintf("%s%s", like, c->entries[i].path) : NULL;
-        err = write_entry(&c->entries[i], to, counterpart, access);
+        err = write_entry(&c->entries[i], to, counterpart, access, syncs);
         free(counterpart);
         free(to);
     }
     return err;
 }
 
+int copy_write(const struct content *c, const char *path, const char *like,
+               const struct copy_access *access)
+{
+    if (c->count <= SYNCED_SINGLY_MAX) {
+        return write_entries(c, 0, path, like, access, true);
+    }
+    /* syncfs reports only the write errors that occur after its descriptor was opened. */
+    int err = write_entry(&c->entries[0], path, like, access, false);
+    int top = err ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    err = err ? err : write_entries(c, 1, path, like, access, false);
+    if (!err && (syncfs(top) != 0 || fsync(top) != 0)) {
+        /* The error may be another program's, and a sandbox may forbid syncfs. */
+        err = copy_remove(path);
+        err = err ? err : write_entries(c, 0, path, like, access, true);
+    }
+    files_close(top);
+    return err;
+}
+
 int copy_write_private(const struct content *c, const char *path)
 {
-    return copy_write(c, path, NULL, NULL);
+    return write_entries(c, 0, path, NULL, NULL, false);
 }
 
 bool copy_has_access(const struct content *c, const char *path, const struct copy_access *access)

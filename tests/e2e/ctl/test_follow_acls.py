@@ -61,6 +61,52 @@ def test_acls_are_read_without_threads_and_for_private_files_too(bench, tap, ctl
 
 
 @pytest.mark.slow
+def requests_of(mount):
+    return sum(count for name, count in mount.stats().items() if name.startswith("zkfs_zookeeper_requests_total"))
+
+
+@pytest.mark.parametrize("server_kind", ["zkserver"])
+@pytest.mark.parametrize("refusal", [[], ["-e", "inject=syncfs:error=EIO"]], ids=["", "syncfs fails"])
+def test_one_changed_file_costs_few_requests_and_syncs(bench, ctl, new_mount, zk, refusal):
+    create_source(zk, 120)
+    mount = new_mount(options=["recheck_time=0"])
+    strace = ["strace", "-D", "-o", "trace", "-e", "trace=/sync", "-E", "LSAN_OPTIONS=detect_leaks=0", *refusal]
+    follower = ctl.start("follow", mount / "conf", "--to", "etc", *FAST, "--", "true", prefix=strace)
+    await_log(follower, "applied")
+    requests, syncs = requests_of(mount), len(ctl.lines("trace"))
+    zk.set("/conf/f1", b"1")
+    await_log(follower, "applied", 2)
+    assert [ctl.lines(f"etc/f{n}") for n in (1, 119)] == [["1"], ["0"]]
+    assert requests_of(mount) - requests < 10
+    calls = [line.split("(")[0] for line in ctl.lines("trace")[syncs:] if "sync" in line]
+    assert calls == ["syncfs"] + ["fsync"] * (121 if refusal else 1)
+
+
+def test_new_bytes_of_a_large_directory_are_judged_by_current_acls(bench, ctl, new_mount, zk):
+    """No watch reports an ACL. For an unchanged file it counts once the mount has seen it, or after SIGHUP."""
+
+    def are_private(*names):
+        return [mode(bench.path(f"etc/{name}")).endswith("------") for name in names]
+
+    private = [make_acl("ip", "127.0.0.1", all=True)]
+    create_source(zk, 60)
+    zk.create("/conf/sub/key", b"0", makepath=True)
+    mount = new_mount(options=["recheck_time=0"])
+    follower = ctl.start("follow", mount / "conf", "--to", "etc", *FAST, "--", "true")
+    await_log(follower, "applied")
+    for name in "f1", "f2", "f3", "sub":
+        zk.set_acls(f"/conf/{name}", private)
+    os.getxattr(mount / "conf/f2", "user.zk.acl")
+    with zk.transaction() as both:
+        both.set_data("/conf/f1", b"secret")
+        both.set_data("/conf/sub/key", b"secret")
+    for name in "f1", "sub/key":
+        ctl.await_lines(f"etc/{name}", ["secret"])
+    assert are_private("f0", "f1", "f2", "sub") == [False, True, True, True]
+    follower.popen.send_signal(signal.SIGHUP)
+    wait_for("the unchanged file is private", lambda: are_private("f3") == [True])
+
+
 def test_unreadable_file_is_named_by_the_follower_and_by_wait(bench, ctl, mount, zk):
     bench.expect_log("/conf/key")
     create_source(zk)
