@@ -184,6 +184,7 @@ static int new_disk_cache(struct fusefs *fs, const char *mountpoint)
                                           .paths = o->cache_paths,
                                           .max_bytes = o->cache_max,
                                           .recheck_time_ms = o->recheck_time_ms,
+                                          .tree_watch = o->tree_watch,
                                           .is_successor = fs->takeover.is_inherited,
                                           .mountpoint = mountpoint,
                                           .hosts = o->hosts,
@@ -209,7 +210,6 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
                struct fusefs **out)
 {
     struct fusefs *fs = xcalloc(1, sizeof(*fs));
-    const struct zkc_callbacks callbacks = ensemble_callbacks(fs);
     copy_options(&fs->options, options);
     fs->is_embedded = setup->is_embedded;
     fs->requested_page_cache = options->page_cache;
@@ -220,6 +220,7 @@ int fusefs_new(const struct fusefs_options *options, const struct fusefs_setup *
     worker_pool_init(&fs->pool);
     sem_init(&fs->receiving, 0, 1);
     fs->zkc_options = connect_options_of(&fs->options);
+    const struct zkc_callbacks callbacks = ensemble_callbacks(fs);
     fs->zkc = zkc_new(&fs->zkc_options, &callbacks);
     fs->on_unmount = setup->on_unmount;
     fs->on_failure = setup->on_failure;

@@ -176,6 +176,7 @@ struct zkc_call {
     int64_t watched_zxid;    /* trees.heard_zxid at that time */
     bool follows_watches;    /* it is a getACL whose setWatches has been sent */
     bool is_covered;         /* by the watch of a tree, when it was sent */
+    bool is_for_entries;     /* of a tree: no read relies on its watch (zkc_watch_entries) */
     struct ACL_vector acl;   /* owned; ZKC_OP_SET_ACL only */
     struct zkc_steps *steps; /* owned; ZKC_OP_MULTI only */
     int64_t deadline_ms;     /* monotonic; INT64_MAX: none */

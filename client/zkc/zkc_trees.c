@@ -32,10 +32,11 @@ struct tree {
     char path[];
 };
 
-/* A watch event for a child of a directory that a recursive watch covers. */
+/* A watch event for the callback on_child, on_entry or both. */
 struct event {
     struct list link;
     int type;
+    bool is_covered; /* the znode is in a directory that a recursive watch covers */
     char *name; /* the child's name, which is stored in path[] after the directory's path */
     char path[];
 };
@@ -196,7 +197,10 @@ int zkc_trees_hand_over_locked(struct zkc *z, struct zkc_call *call)
         /* Keep the children's watches, because no confirmed recursive watch would replace them. */
         return ZBADARGUMENTS;
     }
-    if (call->mode == ADD_WATCH && !tree) {
+    if (call->is_for_entries && call->mode == REMOVE_WATCHES && tree) {
+        return ZBADARGUMENTS; /* reads rely on this recursive watch */
+    }
+    if (call->mode == ADD_WATCH && !tree && !call->is_for_entries) {
         size_t bytes = strlen(call->path) + 1;
         struct tree *t = xcalloc(1, sizeof(*t) + bytes);
         memcpy(t->path, call->path, bytes);
@@ -231,21 +235,28 @@ void zkc_trees_stand_in(struct zkc *z, const struct zkc_call *read, const struct
     }
 }
 
-/* Sends a setWatches request that sets a child watch on each of the count encoded paths, and also a
- * data watch if has_data is true. Returns false if the request cannot be sent now. */
+/* Appends a setWatches request that sets a child watch on each of the count encoded paths, and also
+ * a data watch if has_data is true. A change after the given zxid fires the watch at once. */
+static void put_set_watches(struct buf *b, const struct buf *paths, int32_t count, bool has_data,
+                            int64_t zxid)
+{
+    size_t at = begin_request(b, SET_WATCHES);
+    put_int(b, (int32_t)(zxid >> 32));
+    put_int(b, (int32_t)zxid);
+    put_int(b, has_data ? count : 0); /* dataWatches */
+    buf_append(b, paths->data, has_data ? buf_readable(paths) : 0);
+    put_int(b, 0);     /* existWatches */
+    put_int(b, count); /* childWatches */
+    buf_append(b, paths->data, buf_readable(paths));
+    set_length(b, at);
+}
+
+/* Sends such a request, whose watches no past change fires. Returns false if the request cannot be
+ * sent now. */
 static bool set_watches_locked(struct zkc *z, const struct buf *paths, int32_t count, bool has_data)
 {
     struct buf b = BUF_EMPTY;
-    size_t at = begin_request(&b, SET_WATCHES);
-    /* These two ints set relativeZxid to INT64_MAX, so that no past change fires a watch. */
-    put_int(&b, INT32_MAX);
-    put_int(&b, -1);
-    put_int(&b, has_data ? count : 0); /* dataWatches */
-    buf_append(&b, paths->data, has_data ? buf_readable(paths) : 0);
-    put_int(&b, 0);     /* existWatches */
-    put_int(&b, count); /* childWatches */
-    buf_append(&b, paths->data, buf_readable(paths));
-    set_length(&b, at);
+    put_set_watches(&b, paths, count, has_data, INT64_MAX);
     bool is_sent = insert_locked(z, b.data, buf_readable(&b));
     if (!is_sent && transport_flush(z->io.socket)) {
         is_sent = insert_locked(z, b.data, buf_readable(&b));
@@ -340,6 +351,9 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
     if (dir_len <= skip || dir_len == head->path_len) {
         return; /* the event is for the mount's root, or its path names no child */
     }
+    if (head->path[skip] != '/' || (chroot && memcmp(head->path, chroot, skip) != 0)) {
+        return; /* the znode is outside the chroot, as /zookeeper/config is */
+    }
     const char *path = head->path + skip;
     size_t name_at = dir_len - skip;
     dir_len = name_at > 1 ? name_at - 1 : 1;
@@ -352,10 +366,11 @@ static void note_event(struct zkc *z, const struct reply_header_fields *head)
     bool is_below = (t && (t->is_confirmed || head->event_type != ZOO_DELETED_EVENT)) ||
                     is_child_locked(z, path, dir_len);
     pthread_mutex_unlock(&z->lock);
-    if (is_below) {
+    if (is_below || z->callbacks.on_entry) {
         size_t len = head->path_len - skip;
         struct event *e = xcalloc(1, sizeof(*e) + len + 2);
         e->type = head->event_type;
+        e->is_covered = is_below;
         memcpy(e->path, path, dir_len);
         e->name = e->path + dir_len + 1;
         memcpy(e->name, path + name_at, len - name_at);
@@ -387,7 +402,12 @@ void zkc_trees_dispatch_events(struct zkc *z)
     struct list *events = &z->trees.events;
     for (struct list *l = list_pop_front(events); l; l = list_pop_front(events)) {
         struct event *e = list_entry(l, struct event, link);
-        z->callbacks.on_child(z->callbacks.owner, e->type, e->path, e->name);
+        if (z->callbacks.on_entry) {
+            z->callbacks.on_entry(z->callbacks.owner, e->type, e->path, e->name);
+        }
+        if (e->is_covered) {
+            z->callbacks.on_child(z->callbacks.owner, e->type, e->path, e->name);
+        }
         free(e);
     }
 }
@@ -399,8 +419,9 @@ struct tree_request {
     /* The values of trees.refusals and trees.rejections when the request was submitted. */
     unsigned refusals;
     unsigned rejections;
-    /* Owned; the path for which a recursive watch is requested, or NULL for other requests. */
-    char *path;
+    int type;
+    bool is_for_entries;
+    char *path; /* owned */
     zkc_done_fn done;
     void *arg;
 };
@@ -418,40 +439,53 @@ static void on_request_done(void *arg, const struct zkc_result *answer)
         /* The server throttled this request, or a setWatches just before it. */
         result.rc = ZTHROTTLEDOP;
     }
-    if (e->path) {
+    if (e->type == ADD_WATCH) {
         pthread_mutex_lock(&z->lock);
         if (is_refused && is_answered && !z->trial.is_redialing) {
             zkc_features_on_rejected(&z->trial.features, ZKC_FEATURE_ADD_WATCH);
         }
-        struct tree *t = find_locked(z, e->path, strlen(e->path));
+        struct tree *t = e->is_for_entries ? NULL : find_locked(z, e->path, strlen(e->path));
         if (t && result.rc == ZOK) {
             t->is_confirmed = true;
         } else if (t && !t->is_confirmed) {
             forget_locked(z, e->path);
         }
         pthread_mutex_unlock(&z->lock);
+    } else if (e->is_for_entries && (is_answered || answer->rc == ZTHROTTLEDOP)) {
+        z->callbacks.on_watch(z->callbacks.owner, ZOO_CHANGED_EVENT, e->path);
+        z->callbacks.on_watch(z->callbacks.owner, ZOO_CHILD_EVENT, e->path);
     }
     e->done(e->arg, &result);
     free(e->path);
     free(e);
 }
 
-static void submit(struct zkc *z, int type, const char *path, struct buf *take_requests,
-                   zkc_done_fn done, void *arg)
+static void submit(struct zkc *z, int type, bool is_for_entries, const char *path,
+                   struct buf *take_requests, zkc_done_fn done, void *arg)
 {
+    pthread_mutex_lock(&z->lock);
+    bool is_unsupported = zkc_features_lack(&z->trial.features, ZKC_FEATURE_ADD_WATCH);
+    uint64_t connection = z->connections;
+    pthread_mutex_unlock(&z->lock);
+    if (is_unsupported && (type == ADD_WATCH || is_for_entries)) {
+        buf_fini(take_requests);
+        done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });
+        return;
+    }
     zkc_quotas_note_unwatch(z, path);
     struct tree_request *e = xcalloc(1, sizeof(*e));
     *e = (struct tree_request){ z,
                                 atomic_load(&z->trees.refusals),
                                 atomic_load(&z->trees.rejections),
-                                type == ADD_WATCH ? xstrdup(path) : NULL,
+                                type,
+                                is_for_entries,
+                                xstrdup(path),
                                 done,
                                 arg };
     struct zkc_call *call = zkc_call_new(z, ZKC_OP_TREE, path, ZKC_PATIENT, on_request_done, e);
-    pthread_mutex_lock(&z->lock);
-    call->connection = z->connections;
-    pthread_mutex_unlock(&z->lock);
+    call->connection = connection;
     call->mode = type;
+    call->is_for_entries = is_for_entries;
     call->len = (int)buf_readable(take_requests);
     call->data = take_requests->data;
     zkc_call_submit(z, call);
@@ -460,15 +494,8 @@ static void submit(struct zkc *z, int type, const char *path, struct buf *take_r
 void zkc_watch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
 {
     struct buf request = BUF_EMPTY;
-    pthread_mutex_lock(&z->lock);
-    bool is_unsupported = zkc_features_lack(&z->trial.features, ZKC_FEATURE_ADD_WATCH);
-    pthread_mutex_unlock(&z->lock);
-    if (is_unsupported) {
-        done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });
-        return;
-    }
     put_request(z, &request, ADD_WATCH, path, RECURSIVE);
-    submit(z, ADD_WATCH, path, &request, done, arg);
+    submit(z, ADD_WATCH, false, path, &request, done, arg);
 }
 
 void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
@@ -478,7 +505,7 @@ void zkc_unwatch_tree(struct zkc *z, const char *path, zkc_done_fn done, void *a
     forget_locked(z, path);
     pthread_mutex_unlock(&z->lock);
     put_request(z, &request, REMOVE_WATCHES, path, ZWATCHTYPE_ANY);
-    submit(z, REMOVE_WATCHES, path, &request, done, arg);
+    submit(z, REMOVE_WATCHES, false, path, &request, done, arg);
 }
 
 void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names, size_t count,
@@ -493,5 +520,24 @@ void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names,
         put_request(z, &requests, REMOVE_WATCHES, (const char *)child.data, ZWATCHTYPE_ANY);
     }
     buf_fini(&child);
-    submit(z, THIN_WATCHES, path, &requests, done, arg);
+    submit(z, THIN_WATCHES, false, path, &requests, done, arg);
+}
+
+void zkc_watch_entries(struct zkc *z, const char *path, int64_t pzxid, zkc_done_fn done, void *arg)
+{
+    struct buf requests = BUF_EMPTY;
+    struct buf paths = BUF_EMPTY;
+    put_request(z, &requests, ADD_WATCH, path, RECURSIVE);
+    /* On servers before 3.9, addWatch replaces the child watch. */
+    put_path(z, &paths, path);
+    put_set_watches(&requests, &paths, 1, false, pzxid);
+    buf_fini(&paths);
+    submit(z, ADD_WATCH, true, path, &requests, done, arg);
+}
+
+void zkc_unwatch_entries(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
+{
+    struct buf request = BUF_EMPTY;
+    put_request(z, &request, REMOVE_WATCHES, path, ZWATCHTYPE_ANY);
+    submit(z, REMOVE_WATCHES, true, path, &request, done, arg);
 }

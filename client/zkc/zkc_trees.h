@@ -60,7 +60,7 @@ void zkc_trees_fini(struct zkc_trees *t);
 /* Records what libzookeeper does not report: refused watch requests, and the events that a
  * recursive watch raises for children. Only the I/O thread may call it. */
 void zkc_trees_note_reply(struct zkc *z, const struct reply_header_fields *head);
-/* Delivers the recorded events to the on_child callback. Only the I/O thread may call it, and not
+/* Delivers the recorded events to on_entry and on_child. Only the I/O thread may call it, and not
  * from inside a libzookeeper call. */
 void zkc_trees_dispatch_events(struct zkc *z);
 /* Returns true if a recursive watch covers the path, so that a read does not need to set a watch on

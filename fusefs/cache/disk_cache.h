@@ -34,6 +34,7 @@ struct disk_cache_options {
     /* The interval at which a batch of cached znodes is rechecked. If it is 0, only one znode a
      * minute is rechecked. */
     int recheck_time_ms;
+    int tree_watch;    /* the number of entries that makes a directory large (mirror.h), or 0 */
     bool is_successor; /* this daemon takes over a running mount from an earlier daemon */
     const char *mountpoint;
     const char *hosts;
@@ -99,6 +100,8 @@ void disk_cache_on_watch(struct disk_cache *c, int type, const char *path);
  * next periodic recheck. c must not be NULL. */
 void disk_cache_on_quiet_change(struct disk_cache *c, const char *path);
 void disk_cache_on_child(struct disk_cache *c, int type, const char *dir, const char *name);
+/* Receives the events of zkc's callback on_entry. */
+void disk_cache_on_entry(struct disk_cache *c, int type, const char *dir, const char *name);
 /* Notifies the cache of a session event, and returns the event to pass on to the core. Replies from
  * the disk cache set no watches, so after any such reply the next connection is reported as
  * ZKC_NEW_SESSION. No reply from the disk cache is delivered after that event. */

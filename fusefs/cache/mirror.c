@@ -23,6 +23,18 @@ enum { RESTARTS_MAX = 3 };
  * read. */
 enum { WITHDRAWAL_SLACK_BYTES = 1024 };
 
+/* An event takes about as many bytes as this many names in a listing. */
+enum { NAMES_PER_EVENT = 4 };
+
+/* What the mirror knows about a large directory since it last listed the directory. */
+struct tally {
+    /* The values that the directory's Stat has if every change has raised exactly one event. They
+     * wrap as cversion does. */
+    uint32_t cversion, children;
+    /* How many more events the recursive watch may raise; 0 if no such watch is wanted. */
+    uint32_t credit;
+};
+
 enum need { NEED_NOTHING, NEED_LATER_VISIT, NEED_CHECK, NEED_VISIT };
 
 struct node {
@@ -38,6 +50,7 @@ struct node {
     struct list withdrawn;
     struct node *parent;
     struct visit *visit; /* the reads in progress for this znode, or NULL */
+    struct tally *tally; /* NULL unless the znode is a large directory */
     enum need need;
     /* The znode is named in cache_paths, or is an ancestor of such a znode. It is watched even
      * while it does not exist. */
@@ -81,9 +94,16 @@ struct observation {
     char path[];
 };
 
+/* A directory whose recursive watch is to be removed. */
+struct unwatch {
+    struct list link;
+    char *path;
+};
+
 struct mirror {
     const char *paths;
     size_t max_bytes;
+    int large_count;
     uint64_t seed;
     struct htable nodes;
     struct list all;         /* every struct node, in the order in which they are rechecked */
@@ -91,6 +111,7 @@ struct mirror {
     struct list dirty;       /* the nodes to read in the next round of reads */
     struct list queue;       /* the nodes to read in the current round of reads */
     struct list ready;       /* each struct visit whose next read can be sent */
+    struct list unwatches;   /* list of struct unwatch */
     struct list changes;     /* list of struct mirror_change */
     struct list withdrawals; /* list of struct mirror_change: deletions and ACL changes */
     struct list withdrawn;   /* the nodes that were reported as deleted or as having a new ACL */
@@ -124,6 +145,19 @@ static struct node *find(const struct mirror *m, const char *path)
     return NULL;
 }
 
+/* Returns the node of path or else of its nearest ancestor. The root always has a node. */
+static struct node *find_nearest(const struct mirror *m, const char *path)
+{
+    char *at = xstrdup(path);
+    struct node *n;
+    while (!(n = find(m, at))) {
+        char *slash = strrchr(at, '/');
+        slash[slash == at] = '\0';
+    }
+    free(at);
+    return n;
+}
+
 static void schedule(struct list *list, struct node *n, enum need need)
 {
     if (n->need == NEED_LATER_VISIT) {
@@ -152,7 +186,9 @@ static void check_size(struct mirror *m, size_t limit)
     }
 }
 
-static struct node *add_node(struct mirror *m, struct node *parent, const char *path)
+/* Adds a node, and schedules its first visit in the list `work`. */
+static struct node *add_node(struct mirror *m, struct node *parent, const char *path,
+                             struct list *work)
 {
     size_t len = strlen(path);
     struct node *n = xcalloc(1, sizeof(*n) + len + 1);
@@ -166,7 +202,7 @@ static struct node *add_node(struct mirror *m, struct node *parent, const char *
     }
     list_push_back(&m->all, &n->all);
     htable_insert(&m->nodes, &n->hash, hash_bytes(path, len, m->seed));
-    schedule(m->is_in_pass ? &m->queue : &m->dirty, n, NEED_VISIT);
+    schedule(work, n, NEED_VISIT);
     m->path_bytes += len;
     return n;
 }
@@ -218,8 +254,48 @@ static void drop_record(struct mirror *m, struct node *n)
     }
 }
 
+static uint32_t full_credit(const struct tally *t)
+{
+    return t->children / NAMES_PER_EVENT + 1;
+}
+
+static bool wants_watch(const struct node *n)
+{
+    return n && n->tally && n->tally->credit > 0;
+}
+
+static void add_unwatch(struct mirror *m, const char *path)
+{
+    struct unwatch *u = xmalloc(sizeof(*u));
+    u->path = xstrdup(path);
+    list_push_back(&m->unwatches, &u->link);
+}
+
+static void drop_tally(struct mirror *m, struct node *n)
+{
+    if (wants_watch(n)) {
+        add_unwatch(m, n->path);
+    }
+    free(n->tally);
+    n->tally = NULL;
+}
+
+/* Starts to count the changes of a directory that has just been listed, if it is large. */
+static void start_tally(struct mirror *m, struct node *n, const struct Stat *stat)
+{
+    if (m->large_count == 0 || stat->numChildren < m->large_count) {
+        drop_tally(m, n);
+        return;
+    }
+    n->tally = n->tally ? n->tally : xmalloc(sizeof(*n->tally));
+    n->tally->cversion = (uint32_t)stat->cversion;
+    n->tally->children = (uint32_t)stat->numChildren;
+    n->tally->credit = full_credit(n->tally);
+}
+
 static void remove_leaf(struct mirror *m, struct node *n)
 {
+    drop_tally(m, n);
     drop_record(m, n);
     if (n->visit) {
         n->visit->node = NULL;
@@ -254,12 +330,15 @@ static void remove_subtree(struct mirror *m, struct node *top)
  * is known. */
 static void set_children(struct mirror *m, struct node *dir, const struct String_vector *names)
 {
+    if (!names) {
+        drop_tally(m, dir);
+    }
     for (int i = 0; names && i < names->count; i++) {
         if (!lock_name_is_hidden(names->data[i])) {
             char *path = name_join(dir->path, names->data[i]);
             struct node *child = find(m, path);
             if (!child && m->error == ZOK) {
-                child = add_node(m, dir, path);
+                child = add_node(m, dir, path, &m->queue);
             }
             if (child) {
                 child->is_listed = true;
@@ -287,7 +366,7 @@ static void pin(struct mirror *m, const char *top, size_t top_len)
         if (len == 1 || len == top_len || top[len] == '/') {
             char *path = xstrndup(top, len);
             struct node *known = find(m, path);
-            n = known ? known : add_node(m, n, path);
+            n = known ? known : add_node(m, n, path, &m->dirty);
             n->is_pinned = true;
             n->is_ancestor = scope_of(m->paths, path) == SCOPE_ANCESTOR;
             free(path);
@@ -323,7 +402,20 @@ static void continue_with(struct mirror *m, struct visit *v, enum mirror_read_ki
 
 static void read_first(struct mirror *m, struct visit *v)
 {
-    continue_with(m, v, v->only_checks || v->node->is_ancestor ? MIRROR_EXISTS : MIRROR_CHILDREN);
+    enum mirror_read_kind listing = v->node->tally ? MIRROR_COUNT : MIRROR_CHILDREN;
+    continue_with(m, v, v->only_checks || v->node->is_ancestor ? MIRROR_EXISTS : listing);
+}
+
+/* Ends a visit after which the node's record is current. A recursive watch is added each time,
+ * because the visit's own data watch replaces it on servers before 3.9. */
+static void finish(struct mirror *m, struct visit *v)
+{
+    if (wants_watch(v->node)) {
+        v->read.pzxid = v->node->stat.pzxid;
+        continue_with(m, v, MIRROR_WATCH);
+    } else {
+        end_visit(m, v);
+    }
 }
 
 static void start_visit(struct mirror *m, struct node *n)
@@ -436,18 +528,45 @@ static bool is_roster(const struct mirror *m, const struct node *n)
            has_sibling(m, n, "turns") && has_sibling(m, n, "retry");
 }
 
+/* Continues a visit once the node's children are known to match stat. */
+static void read_data(struct mirror *m, struct visit *v, const struct Stat *stat)
+{
+    v->is_listed = true;
+    (void)merge_stat(v, stat);
+    v->only_checks = (v->node->parts & RECORD_DATA) && is_current(v->node, stat);
+    continue_with(m, v, v->only_checks ? MIRROR_EXISTS : MIRROR_GET);
+}
+
 static void on_children(struct mirror *m, struct visit *v, const struct zkc_result *result)
 {
     struct node *n = v->node;
-    v->is_listed = result->rc == ZOK;
-    set_children(m, n, v->is_listed && !is_roster(m, n) ? result->names : NULL);
-    if (!v->is_listed) {
+    bool has_names = result->rc == ZOK && !is_roster(m, n);
+    set_children(m, n, has_names ? result->names : NULL);
+    if (has_names) {
+        start_tally(m, n, result->stat);
+    }
+    if (result->rc == ZOK) {
+        read_data(m, v, result->stat);
+    } else {
         continue_with(m, v, MIRROR_EXISTS);
+    }
+}
+
+static void on_count(struct mirror *m, struct visit *v, const struct zkc_result *result)
+{
+    const struct node *n = v->node;
+    struct tally *t = n->tally;
+    const struct Stat *stat = result->stat;
+    if (result->rc != ZOK || !t || !(n->parts & RECORD_DATA) || !has_same_acl(&n->stat, stat) ||
+        t->cversion != (uint32_t)stat->cversion || t->children != (uint32_t)stat->numChildren ||
+        is_roster(m, n)) {
+        continue_with(m, v, MIRROR_CHILDREN);
         return;
     }
-    (void)merge_stat(v, result->stat);
-    v->only_checks = (n->parts & RECORD_DATA) && is_current(n, result->stat);
-    continue_with(m, v, v->only_checks ? MIRROR_EXISTS : MIRROR_GET);
+    if (stat->pzxid != n->stat.pzxid) {
+        t->credit = full_credit(t); /* the events have saved a listing */
+    }
+    read_data(m, v, stat);
 }
 
 static void on_exists(struct mirror *m, struct visit *v, const struct zkc_result *result)
@@ -459,7 +578,7 @@ static void on_exists(struct mirror *m, struct visit *v, const struct zkc_result
         }
         continue_with(m, v, MIRROR_GET);
     } else if (is_current(v->node, stat)) {
-        end_visit(m, v);
+        finish(m, v);
     } else {
         postpone(m, v);
     }
@@ -536,23 +655,25 @@ static void on_acl(struct mirror *m, struct visit *v, const struct zkc_result *r
     } else {
         fail(m, ZKC_NO_MEMORY);
     }
-    end_visit(m, v);
+    finish(m, v);
 }
 
 void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result)
 {
     static void (*const handlers[])(struct mirror *, struct visit *, const struct zkc_result *) = {
-        [MIRROR_CHILDREN] = on_children,
-        [MIRROR_EXISTS] = on_exists,
-        [MIRROR_GET] = on_data,
-        [MIRROR_GET_ACL] = on_acl,
+        [MIRROR_CHILDREN] = on_children, [MIRROR_EXISTS] = on_exists, [MIRROR_GET] = on_data,
+        [MIRROR_GET_ACL] = on_acl,       [MIRROR_COUNT] = on_count,
     };
     struct visit *v = (struct visit *)read;
     m->outstanding--;
-    if (result->rc != ZOK && result->rc != ZNONODE && result->rc != ZNOAUTH) {
+    if (result->rc != ZOK && result->rc != ZNONODE && result->rc != ZNOAUTH &&
+        !mirror_is_optional(read->kind)) {
         fail(m, result->rc);
     }
-    if (!v->node || m->has_failed) {
+    if (read->kind == MIRROR_WATCH && !wants_watch(v->node)) {
+        add_unwatch(m, read->path); /* an earlier removal may have overtaken the request */
+    }
+    if (!v->node || m->has_failed || read->kind == MIRROR_WATCH) {
         end_visit(m, v);
     } else if (result->rc == ZNONODE) {
         on_missing(m, v);
@@ -578,6 +699,9 @@ static void queue_unvisited(struct mirror *m)
 {
     struct node *n = rotate(m);
     m->unvisited--;
+    /* The new session has no recursive watch, and a restored ensemble can repeat a cversion. */
+    free(n->tally);
+    n->tally = NULL;
     if (n->need != NEED_NOTHING) {
         list_remove(&n->work);
         n->need = NEED_NOTHING;
@@ -605,6 +729,17 @@ struct mirror_read *mirror_next_read(struct mirror *m)
         }
     }
     return NULL;
+}
+
+char *mirror_next_unwatch(struct mirror *m)
+{
+    if (list_is_empty(&m->unwatches)) {
+        return NULL;
+    }
+    struct unwatch *u = list_entry(list_take_front(&m->unwatches), struct unwatch, link);
+    char *path = u->path;
+    free(u);
+    return path;
 }
 
 /* ---- passes ---------------------------------------------------------------------------------- */
@@ -687,6 +822,39 @@ void mirror_invalidate_dir(struct mirror *m, const char *path)
         schedule(&m->dirty, dir, NEED_VISIT);
         list_for_each (l, &dir->children) {
             schedule(&m->dirty, list_entry(l, struct node, sibling), NEED_VISIT);
+        }
+    }
+}
+
+/* Counts the creation or deletion of an entry of a large directory, and schedules the entry. */
+static void count_entry(struct mirror *m, struct node *dir, const char *name, bool is_created)
+{
+    dir->tally->cversion++;
+    dir->tally->children += is_created ? 1 : UINT32_MAX;
+    if (lock_name_is_hidden(name)) {
+        return;
+    }
+    char *path = name_join(dir->path, name);
+    struct node *child = find(m, path);
+    if (child) {
+        child->is_deleted = child->is_deleted && !is_created;
+        schedule(&m->dirty, child, NEED_VISIT);
+    } else if (is_created && m->error == ZOK) {
+        add_node(m, dir, path, &m->dirty);
+        check_size(m, 2 * m->max_bytes);
+    }
+    free(path);
+}
+
+void mirror_on_entry(struct mirror *m, int type, const char *dir, const char *name)
+{
+    struct node *n = find_nearest(m, dir);
+    if (n->tally && type != ZOO_CHANGED_EVENT && strcmp(n->path, dir) == 0) {
+        count_entry(m, n, name, type == ZOO_CREATED_EVENT);
+    }
+    for (; n; n = n->parent) {
+        if (wants_watch(n) && --n->tally->credit == 0) {
+            add_unwatch(m, n->path);
         }
     }
 }
@@ -881,16 +1049,19 @@ void mirror_take_withdrawals(struct mirror *m, struct list *withdrawals)
 
 /* ---- life cycle and state -------------------------------------------------------------------- */
 
-struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed)
+struct mirror *mirror_new(const char *paths, size_t max_bytes, int large_count, uint64_t seed)
 {
     struct mirror *m = xmalloc(sizeof(*m));
-    *m = (struct mirror){ .paths = paths, .max_bytes = max_bytes, .seed = seed };
+    *m = (struct mirror){
+        .paths = paths, .max_bytes = max_bytes, .large_count = large_count, .seed = seed
+    };
     htable_init(&m->nodes);
     list_init(&m->all);
     list_init(&m->deferred);
     list_init(&m->dirty);
     list_init(&m->queue);
     list_init(&m->ready);
+    list_init(&m->unwatches);
     list_init(&m->changes);
     list_init(&m->withdrawals);
     list_init(&m->withdrawn);
@@ -911,7 +1082,7 @@ void mirror_seed(struct mirror *m, const char *path, const struct record *r, str
     struct node *n = find(m, path);
     free(parent_path);
     if (!n && parent && !parent->is_ancestor) {
-        n = add_node(m, parent, path);
+        n = add_node(m, parent, path, &m->dirty);
     }
     if (n) {
         note_record(m, n, r, bytes);
@@ -943,11 +1114,16 @@ void mirror_free(struct mirror *m)
         return;
     }
     zk_assert(m->outstanding == 0);
+    for (char *path = mirror_next_unwatch(m); path; path = mirror_next_unwatch(m)) {
+        free(path);
+    }
     for (struct list *l = list_pop_front(&m->ready); l; l = list_pop_front(&m->ready)) {
         end_visit(m, list_entry(l, struct visit, link));
     }
     for (struct list *l = list_pop_front(&m->all); l; l = list_pop_front(&m->all)) {
-        free(list_entry(l, struct node, all));
+        struct node *n = list_entry(l, struct node, all);
+        free(n->tally);
+        free(n);
     }
     mirror_free_changes(&m->changes);
     mirror_free_changes(&m->withdrawals);

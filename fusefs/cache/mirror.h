@@ -19,6 +19,13 @@
  * All replies of a visit must have the same czxid and ACL version, or the visit starts again. Data
  * are therefore never stored with an ACL that they did not have.
  *
+ * A large directory is not listed again for each change. Its visits end by adding a recursive
+ * watch, whose events name the new and the deleted entries. Nothing relies on that watch: the next
+ * visit begins with the directory's Stat, and lists the directory unless the events explain its
+ * cversion and numChildren. The watch reports every single change below the directory, however busy
+ * that is. So it is removed once its events have cost as much as a listing, until a visit finds
+ * that the entries have changed.
+ *
  * A withdrawal is a change that may forbid serving what is cached: a deletion, a new ACL or a new
  * czxid. It must reach the disk even if its pass is never committed, so the mirror also keeps
  * withdrawals in a separate list. The mirror is frozen when it exceeds the size limit or an error
@@ -58,16 +65,29 @@ enum mirror_state {
     MIRROR_FAILED,
 };
 
-enum mirror_read_kind { MIRROR_CHILDREN, MIRROR_EXISTS, MIRROR_GET, MIRROR_GET_ACL };
+enum mirror_read_kind {
+    MIRROR_CHILDREN, /* sets a child watch */
+    MIRROR_EXISTS,   /* sets a data watch */
+    MIRROR_GET,      /* sets a data watch */
+    MIRROR_GET_ACL,
+    MIRROR_COUNT, /* an exists request that sets a child watch */
+    MIRROR_WATCH, /* zkc_watch_entries */
+};
+
+/* Returns true for the requests that only save work, so that their failure does no harm. */
+static inline bool mirror_is_optional(enum mirror_read_kind kind)
+{
+    return kind == MIRROR_COUNT || kind == MIRROR_WATCH;
+}
 
 /* A read that the caller must send to ZooKeeper. The mirror owns the struct, which stays valid
- * until mirror_on_reply is called for it. Every kind of read except MIRROR_GET_ACL must set a
- * watch. */
+ * until mirror_on_reply is called for it. */
 struct mirror_read {
     enum mirror_read_kind kind;
     char *path;
-    void *sender; /* for the caller's own use */
-    int retry_ms; /* for the caller's own use */
+    int64_t pzxid; /* for MIRROR_WATCH */
+    void *sender;  /* for the caller's own use */
+    int retry_ms;  /* for the caller's own use */
 };
 
 struct mirror_change {
@@ -78,8 +98,9 @@ struct mirror_change {
 
 /* Creates a mirror, which tracks the znodes that the disk cache must read. `paths` names the
  * subtrees to cache (see scope.h), and is borrowed. The first round of reads covers every znode,
- * and returns those that differ from the records given to mirror_seed. */
-struct mirror *mirror_new(const char *paths, size_t max_bytes, uint64_t seed);
+ * and returns those that differ from the records given to mirror_seed. A directory is large if it
+ * has at least large_count entries, unless that number is 0. */
+struct mirror *mirror_new(const char *paths, size_t max_bytes, int large_count, uint64_t seed);
 /* Frees the mirror, which may be NULL. No read may be outstanding. */
 void mirror_free(struct mirror *m);
 
@@ -120,6 +141,9 @@ void mirror_withdraw(struct mirror *m, const char *path, bool is_deleted);
 /* Records that the znode exists. If mirror_withdraw had reported the znode as deleted, the znode
  * must have been recreated, and is now treated as if its ACL had changed. */
 void mirror_note_created(struct mirror *m, const char *path);
+/* Records an event that any watch has raised for the entry `name` of the directory `dir`. Events
+ * must arrive in their order among the replies, but they may be missing or repeated. */
+void mirror_on_entry(struct mirror *m, int type, const char *dir, const char *name);
 /* Inspects the reply to one of the mount's ordinary reads. The reply may reveal a
  * deletion, or an ACL change, which no watch reports. */
 void mirror_observe(struct mirror *m, const char *path, const struct zkc_result *result);
@@ -130,6 +154,9 @@ void mirror_recheck(struct mirror *m, size_t count);
 void mirror_begin_pass(struct mirror *m);
 /* Returns the next read to send to ZooKeeper, or NULL if there is none at the moment. */
 struct mirror_read *mirror_next_read(struct mirror *m);
+/* Returns a path that the caller must pass to zkc_unwatch_entries and then free, or NULL. Call this
+ * after mirror_on_reply and mirror_on_entry. */
+char *mirror_next_unwatch(struct mirror *m);
 void mirror_on_reply(struct mirror *m, struct mirror_read *read, const struct zkc_result *result);
 /* Ends the round of reads that mirror_begin_pass started, and appends the results to two lists of
  * struct mirror_change. The list `changes` receives all changes, oldest first, or nothing if

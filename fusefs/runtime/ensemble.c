@@ -78,6 +78,12 @@ static void on_child(void *owner, int type, const char *dir, const char *name)
                             .kind = MOUNT_ON_CHILD, .type = type, .path = dir, .name = name });
 }
 
+static void on_entry(void *owner, int type, const char *dir, const char *name)
+{
+    const struct fusefs *fs = owner;
+    disk_cache_on_entry(fs->cache, type, dir, name);
+}
+
 static void on_state(void *owner, enum zkc_event event)
 {
     const struct fusefs *fs = owner;
@@ -92,7 +98,12 @@ static void on_learned(void *owner, const struct zkc_learned *learned)
 
 struct zkc_callbacks ensemble_callbacks(struct fusefs *fs)
 {
-    return (struct zkc_callbacks){ on_watch, on_state, on_child, on_learned, fs };
+    return (struct zkc_callbacks){ .on_watch = on_watch,
+                                   .on_state = on_state,
+                                   .on_child = on_child,
+                                   .on_learned = on_learned,
+                                   .owner = fs,
+                                   .on_entry = fs->options.cache_dir ? on_entry : NULL };
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */

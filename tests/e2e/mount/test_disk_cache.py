@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 from kazoo.security import make_acl, make_digest_acl
 
-from harness import disks
+from harness import disks, rawzk
 from harness.bench import ZKFS
 from harness.files import fails_with
 from harness.mounts import forget_everything
@@ -178,6 +178,63 @@ def test_copy_follows_the_tree(host, server, zk):
     expected = files_of(mount / "t")
     assert mount.unmount() == 0
     assert files_of(host.boot() / "t") == expected
+
+
+def create_large(zk):
+    create(zk, {f"/many/f{i}": b"old" for i in range(100)})
+
+
+def await_copy(host, zk):
+    expected = {f"/many/{name}" for name in zk.get_children("/many")}
+    wait_for("the copy has the entries", lambda: {path for path in host.paths() if path.startswith("/many/")} == expected)
+
+
+@pytest.mark.threads
+@pytest.mark.apache_ci
+def test_large_directory_is_not_listed_again_for_a_new_file(host, zk):
+    create_large(zk)
+    mount = host.online("recheck_time=0")
+    host.tap.forget()
+    for number in range(2):
+        zk.create(f"/many/new{number}", b"x")
+        zk.delete(f"/many/f{number}")
+        await_copy(host, zk)
+        wait_until_current(mount)
+    assert (rawzk.GET_CHILDREN2, "/many/new0") in host.tap.asked
+    assert (rawzk.GET_CHILDREN2, "/many") not in host.tap.asked
+
+
+@pytest.mark.threads
+@pytest.mark.apache_ci
+def test_busy_file_of_a_large_directory_ends_the_caches_recursive_watch(host, zk):
+    """The removal takes the mount's own watches of the directory along, and the cache's addWatch does so before 3.9."""
+    create_large(zk)
+    zk.create("/many/sub/f", b"x", makepath=True)  # so that only the cache wants a recursive watch
+    mount = host.online("recheck_time=0")
+    assert len(os.listdir(mount / "many")) == 101
+    for name in "first", "second":
+        host.tap.forget()
+        wait_for("the watch is removed", lambda: zk.set("/many/f0", b"busy") and (rawzk.REMOVE_WATCHES, "/many") in host.tap.asked)
+        for new in name, f"{name}-next":
+            zk.create(f"/many/{new}", b"x")
+            wait_for("the mount shows the file", lambda: new in os.listdir(mount / "many"))
+            wait_for("the copy has the file", lambda: f"/many/{new}" in host.paths())
+            wait_until_current(mount)
+
+
+@pytest.mark.threads
+def test_large_directory_gets_the_files_that_no_event_names(host, zk):
+    """One is created between two connections, and the mount may not read the other."""
+    create_large(zk)
+    mount = host.online("recheck_time=0")
+    host.tap.cut()
+    zk.create("/many/unseen", b"x")
+    host.tap.mend()
+    await_copy(host, zk)
+    wait_until_current(mount)
+    zk.create("/many/private", b"x", acl=[make_digest_acl("other", "secret", all=True)])
+    zk.create("/many/public", b"x")
+    await_copy(host, zk)
 
 
 @long_sessions

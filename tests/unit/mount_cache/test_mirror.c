@@ -23,10 +23,10 @@ static const struct {
 } places[] = { { "/", -1 },   { "/a", 0 },     { "/a/x", 1 },  { "/a/x/1", 2 }, { "/a/x/2", 2 },
                { "/a/y", 1 }, { "/a/y/1", 5 }, { "/a/xx", 1 }, { "/b", 0 },     { "/b/z", 8 } };
 
-enum { PLACES = sizeof(places) / sizeof(places[0]), READS_MAX = 64 };
+enum { PLACES = sizeof(places) / sizeof(places[0]), READS_MAX = 64, LARGE = 2 };
 
 struct znode {
-    bool exists, is_refused, has_data_watch, has_child_watch;
+    bool exists, is_refused, has_data_watch, has_child_watch, has_recursive_watch;
     struct Stat stat;
     int32_t secret; /* its data, and the permissions in its ACL: both change at once */
     struct buf stored;
@@ -39,7 +39,8 @@ struct world {
     struct mirror_read *reads[READS_MAX];
     int read_count;
     int32_t zxid;
-    int writes;
+    int writes, listings;
+    bool loses_events;
     struct prng prng;
 };
 
@@ -76,6 +77,26 @@ static void fire_or_defer(struct world *w, int i, bool *watch)
     fire(w, i, watch);
 }
 
+/* Raises the event of a recursive watch. The znode's own watches raise it too. */
+static void report(struct world *w, int i, int type, bool is_watched)
+{
+    for (int k = i; k >= 0; k = places[k].parent) {
+        is_watched |= w->znodes[k].has_recursive_watch;
+    }
+    if (is_watched && !(w->loses_events && below(w, 4) == 0)) {
+        mirror_on_entry(w->mirror, type, places[places[i].parent].path, name_base(places[i].path));
+    }
+}
+
+static void send_unwatches(struct world *w)
+{
+    for (char *path; (path = mirror_next_unwatch(w->mirror)) != NULL; free(path)) {
+        struct znode *z = &w->znodes[place_of(path)];
+        z->has_recursive_watch = z->has_data_watch = z->has_child_watch = false;
+        mirror_invalidate(w->mirror, path);
+    }
+}
+
 static void set_exists(struct world *w, int i, bool exists)
 {
     struct znode *z = &w->znodes[i];
@@ -85,7 +106,9 @@ static void set_exists(struct world *w, int i, bool exists)
     z->secret = ++w->zxid;
     z->stat = (struct Stat){ .czxid = w->zxid, .mzxid = w->zxid, .ephemeralOwner = !below(w, 5) };
     parent->stat.pzxid = w->zxid;
+    parent->stat.cversion++;
     parent->stat.numChildren += exists ? 1 : -1;
+    report(w, i, exists ? ZOO_CREATED_EVENT : ZOO_DELETED_EVENT, z->has_data_watch);
     if (!exists && z->has_data_watch) {
         mirror_withdraw(w->mirror, places[i].path, true);
     }
@@ -113,6 +136,7 @@ static void change_something(struct world *w)
             z->stat.aversion++;
             z->is_refused = choice == 7 && !z->is_refused;
         }
+        report(w, i, ZOO_CHANGED_EVENT, z->has_data_watch);
         (choice >= 6 ? fire : fire_or_defer)(w, i, &z->has_data_watch);
     }
 }
@@ -134,10 +158,16 @@ static void reply(struct world *w, struct mirror_read *read)
             names[listing.count++] = (char *)name_base(places[k].path);
         }
     }
-    if (!z->exists || (z->is_refused && read->kind != MIRROR_EXISTS)) {
+    w->listings += read->kind == MIRROR_CHILDREN && listing.count >= LARGE;
+    if (read->kind == MIRROR_WATCH) {
+        z->has_recursive_watch = true;
+        result = (struct zkc_result){ .rc = ZOK };
+    } else if (!z->exists ||
+               (z->is_refused && read->kind != MIRROR_EXISTS && read->kind != MIRROR_COUNT)) {
         result = (struct zkc_result){ .rc = z->exists ? ZNOAUTH : ZNONODE };
     }
-    z->has_child_watch |= read->kind == MIRROR_CHILDREN && result.rc == ZOK;
+    z->has_child_watch |=
+        (read->kind == MIRROR_CHILDREN || read->kind == MIRROR_COUNT) && result.rc == ZOK;
     z->has_data_watch |= read->kind == MIRROR_EXISTS || (read->kind == MIRROR_GET && !result.rc);
     mirror_on_reply(w->mirror, read, &result);
 }
@@ -192,6 +222,7 @@ static void store_withdrawals(struct world *w)
 /* Returns false if there is nothing to do. */
 static bool step(struct world *w)
 {
+    send_unwatches(w);
     for (struct mirror_read *read; (read = mirror_next_read(w->mirror)) != NULL;) {
         w->reads[w->read_count++] = read;
     }
@@ -267,7 +298,7 @@ static void seed_mirror(struct world *w)
     for (int i = 0; i < PLACES; i++) {
         struct znode *z = &w->znodes[i];
         struct record r;
-        z->has_data_watch = z->has_child_watch = false;
+        z->has_data_watch = z->has_child_watch = z->has_recursive_watch = false;
         if (z->stored.len > 0) {
             assert_true(record_decode(z->stored.data, z->stored.len, &r));
             mirror_seed(w->mirror, places[i].path, &r,
@@ -281,13 +312,13 @@ static void seed_mirror(struct world *w)
 static void restart(struct world *w, size_t max_bytes)
 {
     mirror_free(w->mirror);
-    w->mirror = mirror_new(w->paths, max_bytes, 7);
+    w->mirror = mirror_new(w->paths, max_bytes, LARGE, 7);
     seed_mirror(w);
 }
 
 static void world_init(struct world *w, const char *paths, size_t max_bytes, uint64_t seed)
 {
-    *w = (struct world){ .mirror = mirror_new(paths, max_bytes, seed),
+    *w = (struct world){ .mirror = mirror_new(paths, max_bytes, LARGE, seed),
                          .paths = paths,
                          .prng = { seed } };
     w->znodes[0].exists = true;
@@ -302,6 +333,13 @@ static void world_fini(struct world *w)
     }
 }
 
+static void assert_no_watch_is_left_over(const struct world *w)
+{
+    for (int i = 0; i < PLACES; i++) {
+        assert_true(!w->znodes[i].has_recursive_watch || is_expected(w, i));
+    }
+}
+
 static void test_copy_equals_the_tree_after_random_changes(void **state)
 {
     (void)state;
@@ -309,6 +347,7 @@ static void test_copy_equals_the_tree_after_random_changes(void **state)
     for (uint64_t seed = 1; seed <= 1500; seed++) {
         struct world w;
         world_init(&w, scopes[seed % 3], 1 << 20, seed);
+        w.loses_events = seed % 2;
         for (int round = 0; round < 5; round++) {
             for (int i = 0; i < 100; i++) {
                 if (below(&w, 3) == 0) {
@@ -325,6 +364,7 @@ static void test_copy_equals_the_tree_after_random_changes(void **state)
             }
             settle(&w);
             assert_complete(&w);
+            assert_no_watch_is_left_over(&w);
             if (below(&w, 2) == 0) {
                 w.paths = scopes[below(&w, 3)];
                 restart(&w, 1 << 20);
@@ -341,6 +381,58 @@ static void world_init_filled(struct world *w, uint64_t seed)
         change_something(w);
     }
     settle(w);
+}
+
+static void create(struct world *w, const char *path)
+{
+    set_exists(w, place_of(path), true);
+    w->znodes[place_of(path)].stat.ephemeralOwner = 0;
+}
+
+static void world_init_large(struct world *w)
+{
+    world_init(w, "/", 1 << 20, 1);
+    create(w, "/a");
+    create(w, "/a/x");
+    create(w, "/a/y");
+    settle(w);
+    w->listings = 0;
+}
+
+static void test_large_directory_is_listed_again_only_if_an_event_is_missing(void **state)
+{
+    (void)state;
+    for (int is_missing = 0; is_missing <= 1; is_missing++) {
+        struct world w;
+        world_init_large(&w);
+        w.znodes[place_of("/a")].has_recursive_watch &= !is_missing;
+        create(&w, "/a/xx");
+        settle(&w);
+        assert_complete(&w);
+        set_exists(&w, place_of("/a/y"), false);
+        settle(&w);
+        create(&w, "/a/y");
+        settle(&w);
+        assert_complete(&w);
+        assert_int_equal(w.listings, is_missing);
+        world_fini(&w);
+    }
+}
+
+static void test_busy_file_ends_the_recursive_watch(void **state)
+{
+    (void)state;
+    struct world w;
+    world_init_large(&w);
+    assert_true(w.znodes[place_of("/a")].has_recursive_watch);
+    mirror_on_entry(w.mirror, ZOO_CHANGED_EVENT, "/a/x/unknown", "busy");
+    settle(&w);
+    assert_false(w.znodes[place_of("/a")].has_recursive_watch);
+    create(&w, "/a/xx");
+    settle(&w);
+    assert_complete(&w);
+    assert_true(w.znodes[place_of("/a")].has_recursive_watch);
+    world_fini(&w);
 }
 
 static void test_start_rewrites_only_what_differs(void **state)
@@ -475,7 +567,7 @@ static void test_replies_before_the_seed_count(void **state)
             change_something(&w);
         }
         mirror_free(w.mirror);
-        w.mirror = mirror_new(w.paths, 1 << 20, seed);
+        w.mirror = mirror_new(w.paths, 1 << 20, LARGE, seed);
         for (int i = 0; i < PLACES; i++) {
             char *names[PLACES];
             struct String_vector listing = { 0, names };
@@ -504,6 +596,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_copy_equals_the_tree_after_random_changes),
+        cmocka_unit_test(test_large_directory_is_listed_again_only_if_an_event_is_missing),
+        cmocka_unit_test(test_busy_file_ends_the_recursive_watch),
         cmocka_unit_test(test_start_rewrites_only_what_differs),
         cmocka_unit_test(test_withdrawals_reach_a_copy_above_its_limit),
         cmocka_unit_test(test_withdrawals_need_no_server),
