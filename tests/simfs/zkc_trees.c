@@ -53,6 +53,20 @@ void zkc_thin_watches(struct zkc *z, const char *path, const char *const *names,
     call_trees(z, THIN, path, names, (int)count, done, arg);
 }
 
+/* Only the disk cache calls the next two, and a simulated mount has none. */
+void zkc_watch_entries(struct zkc *z, const char *path, int64_t pzxid, zkc_done_fn done, void *arg)
+{
+    (void)pzxid;
+    zkc_unwatch_entries(z, path, done, arg);
+}
+
+void zkc_unwatch_entries(struct zkc *z, const char *path, zkc_done_fn done, void *arg)
+{
+    (void)z;
+    (void)path;
+    done(arg, &(struct zkc_result){ .rc = ZUNIMPLEMENTED });
+}
+
 void trees_note_sent(const struct call *c)
 {
     if (c->op == WATCH_A_TREE) {
