@@ -20,7 +20,7 @@ libzookeeper-version:
 $(call objs_of,$(wildcard client/libzookeeper/*.c client/zkc/*.c cli/*.c)): | libzookeeper-version
 
 # The library without its threading module. Its socket calls go to client/libzookeeper/transport.c, and so do its calls
-# of five serialize_ functions; the object that defines those functions keeps its names. Its calls of
+# of six serialize_ functions; the object that defines those functions keeps its names. Its calls of
 # adaptor_send_queue go to cork.c; objcopy ignores a missing symbol, so nm checks for that one.
 $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@mkdir -p $(@D)
@@ -29,6 +29,7 @@ $(call libs_of,zookeeper): mk/libzookeeper.mk | libzookeeper-version
 	@$(OBJCOPY) $(foreach f,send recv poll close getaddrinfo,--redefine-sym $(f)=transport_$(f)) \
 		--redefine-sym adaptor_send_queue=cork_send_queue \
 		--redefine-sym serialize_CreateRequest=transport_serialize_create \
+		--redefine-sym serialize_SetDataRequest=transport_serialize_set \
 		--redefine-sym serialize_GetDataRequest=transport_serialize_get \
 		--redefine-sym serialize_GetChildren2Request=transport_serialize_children \
 		--redefine-sym serialize_GetACLRequest=transport_serialize_get_acl \

@@ -114,7 +114,7 @@ static void add_step(struct txn_size *size, const struct zkc_step *step, size_t 
                      const struct ACL_vector *new_acl)
 {
     size_t data_bytes = INT_BYTES + (step->len > 0 ? (size_t)step->len : 0);
-    size->bytes += path_bytes(step->path, chroot_bytes);
+    size->bytes += path_bytes(step->path, step->ignores_chroot ? 0 : chroot_bytes);
     switch (step->type) {
     case ZKC_STEP_CHECK:
         size->bytes += INT_BYTES;

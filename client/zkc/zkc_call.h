@@ -149,6 +149,7 @@ struct zkc_steps {
     zoo_op_t *ops;                /* owned */
     zoo_op_result_t *results;     /* owned */
     struct zkc_step_copy *copies; /* owned */
+    const char *unrooted;         /* the path of the step with ignores_chroot, or NULL */
 };
 
 struct zkc_call {

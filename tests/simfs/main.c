@@ -74,11 +74,12 @@ enum mount_mutant mount_mutant;
 static bool plant(const char *name)
 {
     static const char *const names[MUTANT_COUNT] = {
-        "",        "ASK",    "ATTR",  "BARRIER", "BORN",    "CHILD",  "CLAIM",   "COUNTED",
-        "CREATED", "DOUBT",  "EVENT", "FAILED",  "FINISH",  "GONE",   "GRANTED", "HALF",
-        "LATE",    "LOCKED", "LOOK",  "LOST",    "MARK",    "MOVED",  "NAMES",   "NEWS",
-        "OWN",     "PASS",   "PID",   "QUIET",   "RELEASE", "RENEW",  "SESSION", "SIGNAL",
-        "SIZE",    "TREE",   "TURN",  "TWICE",   "UNWATCH", "UPDATE", "VERSION", "WATCH",
+        "",        "ASK",       "ATTR",    "BARRIER", "BORN",    "CHILD", "CLAIM",   "COUNTED",
+        "CREATED", "DOUBT",     "EVENT",   "FAILED",  "FINISH",  "GONE",  "GRANTED", "HALF",
+        "HOLDER",  "INTERRUPT", "LATE",    "LOCKED",  "LONGER",  "LOOK",  "LOST",    "MARK",
+        "MOVED",   "NAMES",     "NEWS",    "OWN",     "PASS",    "PID",   "QUIET",   "RECEIPT",
+        "RELEASE", "RENEW",     "RESEND",  "SESSION", "SIGNAL",  "SIZE",  "TREE",    "TRIMMED",
+        "TURN",    "TWICE",     "UNWATCH", "UPDATE",  "VERSION", "WATCH",
     };
     for (int i = 1; i < MUTANT_COUNT; i++) {
         if (strcmp(name, names[i]) == 0) {

@@ -20,6 +20,7 @@
 #include "tests/simfs/inotify_model.h"
 #include "tests/simfs/ledger.h"
 #include "tests/simfs/locks.h"
+#include "tests/simfs/lost_replies.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/modes.h"
 #include "tests/simfs/process_model.h"
@@ -33,6 +34,7 @@
 #include "tests/simfs/updates.h"
 #include "tests/simfs/vnode.h"
 #include "tests/simfs/zkc_model.h"
+#include "tests/simfs/zkc_receipts.h"
 
 enum { OUTAGE_US_MAX = 3000000, CALM_US = 8000000, RETRY_US = 100000 };
 
@@ -99,6 +101,15 @@ static void logger(int arg)
         const struct log_line line = log_begin_line();
         log_end_line(&line);
         fiber_pause(chance_below(chance_one_in(3) ? 100000 : 3000));
+    }
+}
+
+static void unlucky_writer(int arg)
+{
+    (void)arg;
+    while (goes_on()) {
+        lost_replies_play();
+        fiber_pause(chance_below(pace->life_us / 10));
     }
 }
 
@@ -563,6 +574,9 @@ static void start_programs(struct machine *m)
         start(m, "a copier", copier, 0);
         start(m, "a watcher of copies", copy_watcher, 0);
     }
+    if (chance_one_in(6)) {
+        start(m, "an unlucky writer", unlucky_writer, 0);
+    }
     if (m->has_posix) {
         start(m, "a mode changer", mode_changer, 0);
         start(m, "root", mode_reader, 0);
@@ -588,6 +602,7 @@ void programs_run(void)
     shells_begin();
     copies_begin();
     modes_begin();
+    receipts_begin();
     bool has_posix = chance_one_in(3);
     int count = 1 + (int)chance_below(MACHINES_MAX);
     for (int i = 0; i < count; i++) {

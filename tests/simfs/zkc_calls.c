@@ -262,14 +262,14 @@ static void change(struct zkc *z, enum op op, struct step step, const struct ACL
 void zkc_set(struct zkc *z, const char *path, const void *data, int len, int version,
              uint64_t errand, zkc_done_fn done, void *arg)
 {
-    struct step s = { ZKC_STEP_SET, (char *)path, (char *)data, len, version, 0, { 0 } };
+    struct step s = { ZKC_STEP_SET, (char *)path, (char *)data, len, version, 0, { 0 }, false };
     change(z, SET, s, NULL, errand, done, arg);
 }
 
 void zkc_set_acl(struct zkc *z, const char *path, const struct ACL_vector *acl, int version,
                  uint64_t errand, zkc_done_fn done, void *arg)
 {
-    struct step s = { ZKC_STEP_CHECK, (char *)path, NULL, -1, version, 0, { 0 } };
+    struct step s = { ZKC_STEP_CHECK, (char *)path, NULL, -1, version, 0, { 0 }, false };
     change(z, SET_ACL, s, acl, errand, done, arg);
 }
 
@@ -278,14 +278,14 @@ void zkc_create(struct zkc *z, const char *path, const void *data, int len,
                 zkc_done_fn done, void *arg)
 {
     (void)ttl_ms;
-    struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode, { 0 } };
+    struct step s = { ZKC_STEP_CREATE, (char *)path, (char *)data, len, -1, mode, { 0 }, false };
     change(z, CREATE, s, acl, errand, done, arg);
 }
 
 void zkc_delete(struct zkc *z, const char *path, int version, uint64_t errand, zkc_done_fn done,
                 void *arg)
 {
-    struct step s = { ZKC_STEP_DELETE, (char *)path, NULL, -1, version, 0, { 0 } };
+    struct step s = { ZKC_STEP_DELETE, (char *)path, NULL, -1, version, 0, { 0 }, false };
     change(z, DELETE, s, NULL, errand, done, arg);
 }
 
@@ -298,6 +298,7 @@ void zkc_multi(struct zkc *z, const struct zkc_step *steps, int count, uint64_t 
         set_step(&c->steps[i], s->type, s->path, s->data, s->data ? s->len : -1, s->version,
                  s->mode);
         c->steps[i].metadata = acl_metadata(s->acl);
+        c->steps[i].ignores_chroot = s->ignores_chroot;
     }
     submit(c);
 }

@@ -48,6 +48,7 @@ struct step {
     int version;
     int mode;
     struct metadata metadata; /* of a create or setACL */
+    bool ignores_chroot;
 };
 
 struct call {

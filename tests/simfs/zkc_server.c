@@ -5,11 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/proto/pin_path.h"
 #include "common/proto/quota_text.h"
 #include "common/xalloc.h"
+#include "tests/simfs/lost_replies.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/shells.h"
 #include "tests/simfs/timeline.h"
+#include "tests/simfs/zkc_receipts.h"
 
 static void add_name(void *arg, const char *name)
 {
@@ -98,7 +101,7 @@ static int read_quota(struct call *c)
     return ZOK;
 }
 
-static int carry_out(const struct zkc *z, struct step *s, bool is_trial)
+static int apply(const struct zkc *z, struct step *s, bool is_trial)
 {
     enum { QUOTA_EXCEEDED = -125 };
     if (may(s) != ZOK) {
@@ -118,6 +121,18 @@ static int carry_out(const struct zkc *z, struct step *s, bool is_trial)
         return ensemble_delete(s->path, s->version);
     }
     return ZBADARGUMENTS;
+}
+
+static int carry_out(const struct zkc *z, struct step *s, bool is_trial)
+{
+    if (s->ignores_chroot) {
+        return receipts_carry_out(z, s, is_trial);
+    }
+    int rc = apply(z, s, is_trial);
+    if (rc == ZOK && !is_trial) {
+        lost_replies_note_stored(s->path, s->data, s->len);
+    }
+    return rc;
 }
 
 /* The model gives each step a zxid of its own, except for the steps that mark a new znode. */
@@ -147,7 +162,11 @@ static int carry_out_all(struct call *c)
     ensemble_try_end();
     for (int i = 0; i < c->count && rc == ZOK; i++) {
         carry_out_step(c, i, false);
-        c->stats[i] = ensemble_entry(c->steps[i].path)->stat;
+        if (!c->steps[i].ignores_chroot) {
+            c->stats[i] = ensemble_entry(c->steps[i].path)->stat;
+        } else if (i > 0) {
+            c->stats[i] = (struct Stat){ .mzxid = ensemble_zxid(), .mtime = c->stats[i - 1].mtime };
+        }
         c->results[i].stat = &c->stats[i];
         c->results[i].value = c->steps[i].path;
     }
@@ -181,7 +200,7 @@ int server_serve(struct call *c)
             return ZTHROTTLEDOP;
         }
         if (c->flags & ZKC_NO_CHROOT) {
-            return read_quota(c);
+            return pin_path_is(slice_of_str(first->path)) ? receipts_read(c) : read_quota(c);
         }
         rc = read_entry(c);
         if (c->flags & ZKC_WATCH && !c->is_covered && c->op != GET_ACL &&

@@ -23,6 +23,7 @@
 #include "fusefs/core/base/record.h"
 #include "fusefs/core/core.h"
 #include "fusefs/core/file/handle.h"
+#include "fusefs/core/file/receipt.h"
 #include "fusefs/core/mount.h"
 #include "fusefs/core/read/background.h"
 #include "fusefs/core/read/fetch.h"
@@ -46,6 +47,7 @@ static int64_t now_ms;
 static int64_t query_results[PROC_QUERY_COUNT]; /* the answer to each kind of process query */
 static int reply_failure; /* the kernel does not take answers: -errno; 0: it does */
 static bool shows_checks; /* otherwise each save counts as confirmed; see pass_check */
+static bool uses_receipts; /* otherwise the mount behaves as if its login could create none */
 static bool has_cut_lists; /* on purpose, so the invariants cannot be checked */
 
 /* What the core has done. */
@@ -346,6 +348,7 @@ static inline int world_begin(void **state)
                                             .logs_calls = true,
                                             .seed = 7 });
     core->cache.table.root->dir.inheritance = &inheritance_open;
+    core->receipts->refused_until_ms = uses_receipts ? 0 : INT64_MAX;
     session = (struct zkc_state){ .is_connected = true, .id = 1 };
     now_ms = 10000;
     memset(query_results, 0, sizeof(query_results));

@@ -93,10 +93,16 @@ static inline int znodes_apply(const struct zk_request *a, struct znode **out)
     int rc = ZOK;
     switch (a->kind) {
     case ZK_REQUEST_MULTI:
+        if (a->steps[a->count - 1].ignores_chroot && a->count > 1 &&
+            !znode_find(a->steps[a->count - 1].path)) {
+            memset(step_results, 0, sizeof(step_results));
+            return step_results[a->count - 1].err = ZNONODE;
+        }
         for (int i = 0; i < a->count && rc == ZOK; i++) {
             bool is_mark = i > 0 && a->steps[0].type == ZKC_STEP_CREATE && a->steps[i].len == 0 &&
                            strcmp(a->steps[i].path, a->steps[0].path) == 0;
-            last_zxid -= is_mark; /* the same transaction */
+            last_zxid -=
+                is_mark || (i > 0 && a->steps[i].ignores_chroot); /* the same transaction */
             rc = znode_change(&a->steps[i], out);
             step_stats[i] = *out ? (*out)->stat : (struct Stat){ 0 };
             step_results[i] = (struct zoo_op_result){ .err = rc, .stat = &step_stats[i] };
@@ -140,7 +146,7 @@ static inline void serve_one(void)
         result.value_len = copy.stat.dataLength;
     }
     for (int i = 1; i < ZNODES_MAX && z == znodes; i++) {
-        if (znodes[i].path[0]) {
+        if (znodes[i].path[0] && !strchr(znodes[i].path + 1, '/')) {
             names[children.count++] = znodes[i].path + 1;
         }
     }

@@ -6,10 +6,18 @@
 
 #include "common/assert.h"
 #include "common/try_alloc.h"
+#include "fusefs/core/base/mutant.h"
 #include "fusefs/core/base/value.h"
+
+static void end_doubt(struct draft *draft)
+{
+    value_unref(draft->doubt.sent);
+    draft->doubt = (struct draft_doubt){ .len = 0 };
+}
 
 void draft_fini(struct draft *draft)
 {
+    end_doubt(draft);
     free(draft->data);
 }
 
@@ -30,7 +38,8 @@ bool draft_reserve(struct draft *draft, size_t cap)
 void draft_reset(struct draft *draft, enum draft_base base)
 {
     draft->base = base;
-    draft->len = draft->doubt.len = 0;
+    draft->len = 0;
+    end_doubt(draft);
     draft->is_dirty = false;
 }
 
@@ -66,6 +75,7 @@ void draft_resize(struct draft *draft, size_t len)
     }
     if (len < draft->doubt.len) {
         draft->doubt.len = len;
+        draft->doubt.first_len = len < draft->doubt.first_len ? len : draft->doubt.first_len;
     }
     draft->len = len;
     draft->is_dirty = draft_is_whole(draft) || len > 0;
@@ -99,40 +109,88 @@ void draft_consume(struct draft *draft, size_t len)
     zk_assert(len <= draft->len);
     if (len > 0) {
         draft->len -= len;
-        draft->doubt.len = 0;
+        end_doubt(draft);
         memmove(draft->data, draft->data + len, draft->len);
         dirty_range_add(&draft->unsaved, 0, draft->len);
     }
 }
 
-void draft_on_unknown(struct draft *draft, size_t at, size_t len)
+void draft_on_unknown(struct draft *draft, struct value *sent, size_t len, int64_t version)
 {
-    zk_assert(len <= draft->len);
-    struct draft_doubt *doubt = &draft->doubt;
-    if (doubt->len == 0 || doubt->at != at) {
-        doubt->first_len = len;
-    }
-    doubt->at = at;
-    doubt->len = len;
+    zk_assert(len <= draft->len && len <= sent->len);
+    const struct draft_doubt old = draft->doubt;
+    bool is_again = old.len > 0 && old.at == sent->len - len;
+    draft->doubt = (struct draft_doubt){
+        .at = sent->len - len,
+        .len = is_again && old.len > len ? old.len : len,
+        .first_len = is_again && old.first_len < len ? old.first_len : len,
+        .version = version,
+        .sent = value_ref(sent),
+    };
+    value_unref(old.sent);
 }
 
-static bool is_stored(const struct draft *draft, size_t len, const struct value *stored)
+void draft_on_applied(struct draft *draft, size_t len)
 {
-    size_t at = draft->doubt.at;
-    return len > 0 && len <= draft->doubt.len && at <= stored->len && len <= stored->len - at &&
-           memcmp(stored->bytes + at, draft->data, len) == 0;
+    draft->base = DRAFT_APPENDS;
+    /* The bytes of a failed write may have been taken back since. */
+    draft_consume(draft, len <= draft->doubt.len ? len : draft->doubt.first_len);
+    draft->is_dirty = draft->len > 0;
+}
+
+void draft_on_missing(struct draft *draft, const struct value *stored)
+{
+    if (draft->doubt.version >= 0 && stored->version >= draft->doubt.version) {
+        end_doubt(draft);
+    }
+}
+
+/* Returns the length of the longest end of the extended value with which `stored` begins. Hashes
+ * keep the search linear, even in a log of identical lines. */
+static size_t find_rest(const struct draft_doubt *doubt, const struct value *stored)
+{
+    const uint64_t factor = 0x100000001b3;
+    const char *end = doubt->sent->bytes + doubt->at;
+    uint64_t head = 0, tail = 0, power = 1;
+    size_t rest = 0;
+    for (size_t len = 1; len <= doubt->at && len <= stored->len; len++, power *= factor) {
+        head = head * factor + (uint8_t)stored->bytes[len - 1];
+        tail += (uint8_t) * (end - len) * power;
+        rest = head == tail ? len : rest;
+    }
+    return memcmp(stored->bytes, end - rest, rest) == 0 ? rest : 0;
+}
+
+/* Returns how many of the bytes in doubt `stored` has at this offset, or 0. */
+static size_t find_at(const struct draft *draft, const struct value *stored, size_t at)
+{
+    const size_t lens[] = { draft->doubt.len, draft->doubt.first_len };
+    for (size_t i = 0; i < 2 && at <= stored->len; i++) {
+        if (lens[i] <= stored->len - at && memcmp(stored->bytes + at, draft->data, lens[i]) == 0) {
+            return lens[i];
+        }
+    }
+    return 0;
+}
+
+static size_t find_appended(const struct draft *draft, const struct value *stored)
+{
+    const struct draft_doubt *doubt = &draft->doubt;
+    size_t rest = doubt->sent ? find_rest(doubt, stored) : doubt->at;
+    size_t len = find_at(draft, stored, doubt->at);
+    if (stored->version == doubt->version && !MUTANT(LONGER)) {
+        return rest == doubt->at && stored->len == rest + len ? len : 0;
+    }
+    return len > 0 || MUTANT(TRIMMED) ? len : find_at(draft, stored, rest);
 }
 
 void draft_resolve(struct draft *draft, const struct value *stored)
 {
-    size_t len = draft->doubt.len;
-    if (!is_stored(draft, len, stored)) {
-        len = draft->doubt.first_len;
-    }
-    if (is_stored(draft, len, stored)) {
-        draft->base = DRAFT_APPENDS;
-        draft_consume(draft, len);
-        draft->is_dirty = draft->len > 0;
+    size_t len = draft->doubt.len > 0 ? find_appended(draft, stored) : 0;
+    if (len > 0) {
+        draft_on_applied(draft, len);
+    } else {
+        draft_on_missing(draft, stored);
     }
 }
 

@@ -28,11 +28,22 @@ enum draft_base {
     DRAFT_REPLACES, /* the bytes are the whole file, and overwrite any version of the znode */
 };
 
-/* An append whose outcome is unknown, because the znode could not be read back. */
+/* An append whose reply was lost, and whose outcome is not known yet. */
 struct draft_doubt {
     size_t at;        /* offset of the appended bytes in the znode, if the append was applied */
     size_t len;       /* number of appended bytes, or 0 if no append is in doubt */
-    size_t first_len; /* number of bytes in the first attempt to append at this offset */
+    size_t first_len; /* number of bytes in the shortest attempt to append at this offset */
+    int64_t version;  /* the version that the append would give the znode, or -1 if unknown */
+    /* Counted; a value that was sent, for its first `at` bytes. It is NULL after a takeover. */
+    struct value *sent;
+};
+
+/* The receipt that the attempts to append the draft's bytes carry; see file/receipt.h. */
+struct draft_receipt {
+    uint32_t number; /* 0 if the draft holds no receipt */
+    bool is_new;     /* the receipt was not known to exist before these attempts */
+    int64_t session_id;
+    int64_t token;
 };
 
 struct draft {
@@ -46,6 +57,7 @@ struct draft {
     int error;        /* errno of a failed write, which prevents storing the draft; otherwise 0 */
     enum cause cause; /* the cause of the errno in `error` */
     struct draft_doubt doubt;
+    struct draft_receipt receipt;
 };
 
 void draft_fini(struct draft *draft);
@@ -77,13 +89,22 @@ void draft_resize(struct draft *draft, size_t len);
 void draft_on_sent(struct draft *draft);
 void draft_on_refused(struct draft *draft);
 
-/* Records that the draft's first len bytes may have been appended to the znode at offset `at`. */
-void draft_on_unknown(struct draft *draft, size_t at, size_t len);
+/* Records that `sent`, which ends with the draft's first len bytes, may have been stored as this
+ * version of the znode. */
+void draft_on_unknown(struct draft *draft, struct value *sent, size_t len, int64_t version);
 
-/* Tries to resolve an earlier append whose outcome is unknown. If the znode's value, `stored`,
- * contains the appended bytes, they are removed from the draft (write buffer), whose rest is then
- * an append. If it does not, the outcome remains unknown, because `stored` may be older than the
- * append. */
+/* Records that the append in doubt has stored len bytes. They are removed from the draft (write
+ * buffer), whose rest is then an append. */
+void draft_on_applied(struct draft *draft, size_t len);
+
+/* Records that the append in doubt is not part of the value `stored`. The doubt remains if the
+ * append could still be applied to that value. */
+void draft_on_missing(struct draft *draft, const struct value *stored);
+
+/* Resolves an append in doubt from the znode's value, with one of the two functions above. The
+ * append counts as applied if its bytes are at their offset, or follow what is left of the value
+ * that they extended, whose start may have been cut off. If the znode has changed exactly once,
+ * nothing may follow them. */
 void draft_resolve(struct draft *draft, const struct value *stored);
 
 /* Removes the first len bytes from the draft (write buffer), after they have been appended to the

@@ -8,13 +8,14 @@
 
 /* Returns true if the znode's data equals the data of the write. For a setData that was conditional
  * on a version, the data may also be longer, since another client may have read the new value and
- * appended to it. */
+ * appended to it. That needs whole lines, because "limit=500" is no append to "limit=5". */
 static bool has_ours(const struct in_doubt_write *c, const void *bytes, int len)
 {
     if (c->len < 0 || len < 0) {
         return c->len < 0 && len < 0;
     }
-    bool may_be_longer = c->kind == IN_DOUBT_SET && c->version >= 0;
+    bool has_lines = c->len == 0 || ((const char *)c->bytes)[c->len - 1] == '\n';
+    bool may_be_longer = c->kind == IN_DOUBT_SET && c->version >= 0 && has_lines;
     return (len == c->len || (len > c->len && may_be_longer)) &&
            memcmp(bytes, c->bytes, (size_t)c->len) == 0;
 }
@@ -48,13 +49,14 @@ static int settle_set(const struct in_doubt_write *c, const struct Stat *now, co
     if (c->longer && len >= c->longer_len && memcmp(bytes, c->longer, (size_t)c->longer_len) == 0) {
         return ZBADVERSION;
     }
-    if (!is_untouched && has_ours(c, bytes, len)) {
+    /* If the znode has had exactly one change, no other client can have appended to our data. */
+    bool is_next = c->version >= 0 && (int64_t)now->version == (int64_t)c->version + 1;
+    if (!is_untouched && has_ours(c, bytes, len) && (!is_next || len == c->len || MUTANT(LONGER))) {
         return ZOK;
     }
     /* A write with an expected version has certainly failed in two cases: the znode's data is
      * unchanged, or the znode has had exactly one change, which stored different data. */
-    bool can_only_fail =
-        c->version >= 0 && (is_untouched || (int64_t)now->version == (int64_t)c->version + 1);
+    bool can_only_fail = is_next || (c->version >= 0 && is_untouched);
     return can_only_fail ? ZBADVERSION : ZSYSTEMERROR;
 }
 

@@ -148,7 +148,8 @@ static void note_once(struct core *core, enum denial_notice notice, const char *
  * if no server is reachable then. */
 static void note_wrong_options(struct core *core, const struct zk_request *request, int rc)
 {
-    bool creates = request->kind == ZK_REQUEST_CREATE || request->kind == ZK_REQUEST_MULTI;
+    bool creates =
+        request->kind == ZK_REQUEST_CREATE || (request->steps && !request->steps[0].ignores_chroot);
     if (rc == ZINVALIDACL && creates && core->options->acl) {
         note_once(core, DENIAL_INVALID_ACL,
                   "cannot create a znode: the servers reject the ACL; check acl=");
@@ -190,7 +191,7 @@ void denial_log_on_reply(struct core *core, const struct zk_request *request,
         break;
     case ZK_REQUEST_MULTI:
         for (int i = 0; result->results && i < request->count; i++) {
-            if (result->results[i].err == ZNOAUTH) {
+            if (result->results[i].err == ZNOAUTH && !request->steps[i].ignores_chroot) {
                 note_step(core, request->steps[i].type, request->steps[i].path);
             }
         }

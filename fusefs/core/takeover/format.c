@@ -75,6 +75,7 @@ void format_mount(struct record *r, struct saved_mount *m)
     FIELD(m->expired_session_id);
     FIELD(m->is_read_only);
     FIELD(m->own_names);
+    FIELD(m->last_token);
 }
 
 void format_bytes(struct record *r, struct saved_bytes *b)
@@ -143,6 +144,18 @@ static void format_doubt(struct record *r, struct draft_doubt *doubt)
     if (doubt->len > 0) {
         FIELD(doubt->at);
         FIELD(doubt->first_len);
+    }
+}
+
+/* The version is saved with 1 added, so that a record without it has an unknown version. */
+static void format_receipt(struct record *r, struct draft *draft)
+{
+    draft->doubt.version = record_number(r, draft->doubt.version + 1) - 1;
+    FIELD(draft->receipt.number);
+    if (draft->receipt.number > 0) {
+        FIELD(draft->receipt.session_id);
+        FIELD(draft->receipt.token);
+        FIELD(draft->receipt.is_new);
     }
 }
 
@@ -298,6 +311,9 @@ void format_node(struct record *r, struct inode *inode, int64_t *poll_state)
     }
     FIELD(inode->metadata.changes);
     format_asked(r, inode);
+    if (inode->memfile) {
+        format_receipt(r, &inode->memfile->draft);
+    }
 }
 
 /* ---- open files ------------------------------------------------------------------------------ */
@@ -425,6 +441,9 @@ void format_file(struct record *r, struct handle *h)
     FIELD(h->opener.mode_changes);
     FIELD(h->opener.is_shut_out);
     FIELD(h->opener.allowed_mzxid);
+    if (h->is_writable) {
+        format_receipt(r, &h->draft);
+    }
 }
 
 void format_dir_head(struct record *r, struct dir_head *head)

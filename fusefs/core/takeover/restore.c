@@ -21,6 +21,7 @@
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/receipt.h"
 #include "fusefs/core/file/unfinished.h"
 #include "fusefs/core/file/writeback_timer.h"
 #include "fusefs/core/lock/lock.h"
@@ -88,6 +89,9 @@ static void build_draft(struct restore *x, const struct saved_object *o, struct 
 {
     if (!expect(x, draft->len <= o->bytes.len && draft->doubt.len <= draft->len)) {
         draft->len = 0;
+    }
+    if (!expect(x, receipt_restore(x->core, draft))) {
+        draft->receipt.number = 0;
     }
     draft->data = draft->len > 0 ? xmemdup(o->bytes.data, draft->len) : NULL;
     draft->cap = draft->len;
@@ -323,6 +327,7 @@ static void build_mount(struct restore *x, struct saved_object *o)
     x->core->session_changes = m.session_changes;
     x->core->expired_session_id = m.expired_session_id;
     x->core->is_read_only = m.is_read_only;
+    x->core->receipts->last_token = m.last_token;
     x->has_new_names = m.own_names != takeover_hash_own_names(x->core);
 }
 

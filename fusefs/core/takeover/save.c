@@ -17,6 +17,7 @@
 #include "fusefs/core/file/former_acl.h"
 #include "fusefs/core/file/handle.h"
 #include "fusefs/core/file/memfile.h"
+#include "fusefs/core/file/receipt.h"
 #include "fusefs/core/lock/lock.h"
 #include "fusefs/core/lock/lockers.h"
 #include "fusefs/core/notify/notify.h"
@@ -327,9 +328,12 @@ int64_t takeover_hash_own_names(const struct core *core)
 static void save_mount(struct core *core, struct record_log *log)
 {
     int64_t heard_zxid = core->session.heard_zxid;
-    struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid, core->session_changes,
-                               core->expired_session_id, core->is_read_only,
-                               core->takeover->own_names };
+    struct saved_mount now = { heard_zxid ? heard_zxid : core->notified_zxid,
+                               core->session_changes,
+                               core->expired_session_id,
+                               core->is_read_only,
+                               core->takeover->own_names,
+                               core->receipts->last_token };
     if (memcmp(&now, &core->takeover->saved, sizeof(now)) != 0) {
         struct record r = record_begin(log, RECORD_MOUNT, 0);
         format_mount(&r, &now);

@@ -34,6 +34,7 @@ struct saved_mount {
     int64_t expired_session_id;
     int64_t is_read_only;
     int64_t own_names; /* the result of takeover_hash_own_names, or 0 if unknown */
+    int64_t last_token; /* see struct receipts */
 };
 
 struct takeover {

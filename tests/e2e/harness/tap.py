@@ -29,6 +29,8 @@ _WITHOUT_PATH = {
 _NOTIFICATION = b"\xff" * 4  # its xid
 _UNIMPLEMENTED = -6
 _CONFIG = struct.pack(">i", 17) + b"/zookeeper/config"
+_RECEIPTS = "/zookeeper/zkfs"
+_RECEIPT = b"/zookeeper/zkfs/.zklock.receipt-"
 _NO_XID = bytes(4)  # the answer to the connect request has a version there
 
 _Loss = namedtuple("_Loss", "ops before then done")
@@ -41,13 +43,28 @@ def _path_of(op, body):
     return None if op in _WITHOUT_PATH else rawzk.Cursor(body).str()
 
 
+def _without_receipt(op, body):
+    """Returns the op and body of an append as it would be without a receipt, and None for the creates of receipts."""
+    if op != rawzk.MULTI:
+        return op, body
+    first = struct.unpack(">i", body[:4])[0]
+    if first == rawzk.CREATE and rawzk.Cursor(body[9:]).str().startswith(_RECEIPTS):
+        return None, body
+    if _RECEIPT in body and first != rawzk.CHECK:
+        return (rawzk.CREATE2 if first == rawzk.CREATE else first), body[9:]
+    return op, body
+
+
 class Tap:
-    """Listens on a port of its own. `asked` is the list of requests, without pings and reads of the members."""
+    """Listens on a port of its own. `asked` is the list of requests, without pings and reads of the members.
+    A multi that adds a receipt to one operation counts as that operation, and the creates of receipts are only
+    counted in `receipt_creates`."""
 
     def __init__(self, bench, target_port):
         self.bench, self.target_port = bench, target_port
         self.asked = []
         self.on_request = lambda asked: None  # is called before the request is forwarded
+        self.receipt_creates = 0
         self.events_told = 0  # by the server, of what is watched
         self.round_trips = 0  # requests that were sent while no other was outstanding
         self._last_xid = None  # of the newest request, until its reply is forwarded
@@ -254,6 +271,10 @@ class Tap:
                 op = struct.unpack(">i", frame[4:8])[0]
                 if op == rawzk.GET_DATA and frame[8:].startswith(_CONFIG):
                     continue  # a mount reads it on each connection
+                op, body = _without_receipt(op, frame[8:])
+                if op is None:
+                    self.receipt_creates += 1
+                    continue
                 if self._loss and op in self._loss.ops and not self._loss.done.is_set():
                     if self._loss.before:
                         passes = False
@@ -263,7 +284,7 @@ class Tap:
                 if op in self._refused:
                     passes = False
                     self._answer_unknown(client, frame)
-                path = _path_of(op, frame[8:])
+                path = _path_of(op, body)
                 if op != rawzk.PING:
                     self.on_request(Asked(op, path))
                     self.asked.append(Asked(op, path))

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from harness import rawzk as z
-from harness.bench import DISCARDED_APPEND, DROPPED_SAVE
+from harness.bench import DROPPED_SAVE
 from harness.timeouts import LONG_SESSION, long_sessions
 from harness.tree import differences, read_tree
 from harness.waiting import NO_ZNODE, holds_for, wait_for
@@ -173,7 +173,6 @@ WITHOUT_SERVER = {
     "touch": "then libc.utimensat(-100, b'touch', None, 0)",
     "close": "file = put(b'close', 0) then libc.close(file)",
     "fsync": "file = put(b'fsync', 0) then (libc.fsync(file), libc.close(file))[0]",
-    "append": "file = put(b'append', os.O_APPEND) then libc.close(file)",
     "O_SYNC": "file = libc.open(b'O_SYNC', os.O_WRONLY | os.O_SYNC) then libc.write(file, b'x', 1)",
     "acl": "then libc.setxattr(b'acl', b'user.zk.acl', b'world:anyone:r', 14, 0)",
     "kind": "then libc.setxattr(b'kind', b'user.zk.kind', b'directory', 9, 0)",
@@ -224,7 +223,6 @@ while children:
 
 def call_back(bench, tap, mount, server, number):
     """All those calls while no server can be reached, and then that signal, again and again; what they say."""
-    bench.expect_log(DISCARDED_APPEND)
     zk = server.client()
     for name in [*WITHOUT_SERVER, "replaced"]:
         if not name.startswith("."):

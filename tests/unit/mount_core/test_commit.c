@@ -54,12 +54,12 @@ static void test_what_was_appended_to_a_lost_write_is_there_too(void **state)
 {
     (void)state;
     int end = OPEN;
-    commit_value(core, file, "new", 3, old.version, NULL, on_done, &end);
+    commit_value(core, file, "ne\n", 3, old.version, NULL, on_done, &end);
     answer_rc("set /f", ZCONNECTIONLOSS);
-    answer_data("data /f", &newer, "newer");
+    answer_data("data /f", &newer, "ne\ner");
     assert_int_equal(end, ZOK);
-    check_value("newer");
-    answer_data("data /f", &newer, "newer");
+    check_value("ne\ner");
+    answer_data("data /f", &newer, "ne\ner");
     expect_silence();
 }
 

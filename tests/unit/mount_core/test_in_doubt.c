@@ -54,6 +54,11 @@ static void check(const struct in_doubt_case *cases, size_t count)
         .mzxid = (zxid), .version = (v)                                                            \
     }
 
+#define SET_LINE                                                                                   \
+    {                                                                                              \
+        .kind = IN_DOUBT_SET, .version = 2, .mzxid = 7, .bytes = "a\n", .len = 2                   \
+    }
+
 static void test_set(void **state)
 {
     (void)state;
@@ -63,7 +68,10 @@ static void test_set(void **state)
         { "untouched, and the same bytes", SET(2), ZOK, NOW(7, 2), "new", IN_DOUBT_RESEND },
         { "there", SET(2), ZOK, NOW(8, 3), "new", ZOK },
         { "there, any version", SET(ANY), ZOK, NOW(9, 4), "new", ZOK },
-        { "there, and somebody has appended", SET(2), ZOK, NOW(9, 4), "newer", ZOK },
+        { "perhaps a longer word", SET(2), ZOK, NOW(9, 4), "newer", ZSYSTEMERROR },
+        { "a longer word in one change", SET(2), ZOK, NOW(8, 3), "newer", ZBADVERSION },
+        { "there, and somebody has appended", SET_LINE, ZOK, NOW(9, 4), "a\nb\n", ZOK },
+        { "more lines in one change", SET_LINE, ZOK, NOW(8, 3), "a\nb\n", ZBADVERSION },
         { "perhaps somebody else's", SET(ANY), ZOK, NOW(9, 4), "newer", ZSYSTEMERROR },
         { "somebody was faster", SET(2), ZOK, NOW(8, 3), "other", ZBADVERSION },
         { "somebody had been faster before", SET(1), ZOK, NOW(7, 2), "old", ZBADVERSION },

@@ -271,6 +271,7 @@ static void test_append_that_is_applied_late_is_found_after_two_outages(void **s
     lose_append(&f, false);
     write_text(&f, "3\n");
     lose_append(&f, false);
+    znode_put("/log", "1\n2\n");
     znode_put("/log", "1\n2\nother\n");
     assert_int_equal(close_file(&f), 0);
     assert_stored("/log", "1\n2\nother\n3\n");
