@@ -214,6 +214,8 @@ void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call);
 /* Calls in flight of which the library knows nothing any more: reads wait for the next connection, the outcome of
  * writes is unknown. Without the lock. */
 void zkc_call_take_back(struct zkc *z);
+/* Returns true if a change has been sent whose outcome a lost connection could leave unknown. Without the lock. */
+bool zkc_call_risks_doubt(struct zkc *z);
 /* Makes the throttled calls the first parked ones. */
 void zkc_call_end_throttle_locked(struct zkc *z);
 /* Does that once their pause is over and nothing is in flight. Returns what is left of the pause, or -1. Without the lock. */

@@ -8,10 +8,11 @@ enum { ATTEMPT_PROBE_MS = 200, ATTEMPT_GRACE_MS = 100 };
 static void take_results(struct zkc_silence *s, const struct zkc_silence_input *in, int64_t now_ms)
 {
     s->is_alive |= in->is_alive;
-    if (s->is_alive && s->proof == ZKC_SILENCE_ELSEWHERE) {
+    bool stays = s->is_alive && in->has_stake;
+    if (stays && s->proof == ZKC_SILENCE_ELSEWHERE) {
         s->proof = ZKC_SILENCE_NOWHERE;
     }
-    if (in->proof > s->proof && (!s->is_alive || in->proof == ZKC_SILENCE_AT_OWN_ADDRESS)) {
+    if (in->proof > s->proof && (!stays || in->proof == ZKC_SILENCE_AT_OWN_ADDRESS)) {
         if (s->proof == ZKC_SILENCE_NOWHERE) {
             s->due_ms = now_ms + in->timing.grace_ms;
         }

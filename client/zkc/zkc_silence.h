@@ -13,7 +13,8 @@
  * server.
  *
  * A probe also overtakes a server that is merely waiting for its disk, and that will reply in the
- * end. So the mount also sends ruok to its own address, and stays if it gets this sign of life.
+ * end. So the mount also sends ruok to its own address, and stays if it gets this sign of life and
+ * has something to lose by leaving. A follower that is cut off from its leader replies to ruok too.
  * Behind a load balancer, the reply to ruok may come from another server. A mount with only one
  * address sends its probe to that address. A success there reveals a load balancer, because a slow
  * server would have delayed the probe too.
@@ -53,6 +54,8 @@ struct zkc_silence_input {
     /* True if the current server's address has replied to ruok since the last call of
      * zkc_silence_step. */
     bool is_alive;
+    /* True if leaving would put a change in doubt, or begin the restoring of watches again. */
+    bool has_stake;
     struct zkc_silence_timing timing;
 };
 
@@ -65,8 +68,8 @@ struct zkc_silence {
     int unsent_bytes;
     unsigned probes; /* the number of probes started during this silence */
     /* Where a probe has found a working quorum. Unless the value is ZKC_SILENCE_NOWHERE, the mount
-     * will leave its server at due_ms. A reply to ruok before then resets ZKC_SILENCE_ELSEWHERE to
-     * ZKC_SILENCE_NOWHERE. */
+     * will leave its server at due_ms. A reply to ruok and a stake before then reset
+     * ZKC_SILENCE_ELSEWHERE to ZKC_SILENCE_NOWHERE. */
     enum zkc_silence_proof proof;
     bool is_alive; /* the server's address has replied to ruok since the last probe */
 };

@@ -6,6 +6,7 @@ machine. So the programs and the network of these tests run at a higher priority
 stalls for seconds."""
 import contextlib
 import signal
+import threading
 import time
 
 import pytest
@@ -67,6 +68,10 @@ class Site:
             freeze(server)
         else:
             self.network.split([server.host.name], [name for name in self.network.hosts if name != server.host.name])
+
+    def cut_off(self, server):
+        """Separates the server from the other members, but not from the mounts."""
+        self.network.split([server.host.name], [name for name in SERVERS if name != server.host.name])
 
     def start_jobs(self, *commands):
         """Each command is the words of zkfsctl before the job. Returns the processes once all jobs run."""
@@ -246,7 +251,7 @@ def prepare_login(bench):
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
 @pytest.mark.parametrize("stall", ["leader", "disks", "follower's disk", "leader's disk"])
-def test_stall_moves_no_mount(bench, new_site, stall, kind):
+def test_stall_moves_a_mount_only_if_a_quorum_answers_elsewhere(bench, new_site, stall, kind):
     """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL."""
     session_s = 24
     settings, *login = prepare_login(bench) if kind == "zkserver" else [{}]
@@ -265,4 +270,36 @@ def test_stall_moves_no_mount(bench, new_site, stall, kind):
     leader.process.signal(signal.SIGCONT)
     time.sleep(session_s / 20)
     site.finish(jobs)
-    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, 0]
+    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, stall == "follower's disk"]
+
+
+@pytest.mark.parametrize("kind", ["zkserver", "apache"])
+@pytest.mark.parametrize("write", ["none", "append"])
+def test_job_outlives_a_follower_that_is_cut_off_from_its_leader(new_site, write, kind):
+    """The follower still answers the mount's ruok. An append does not hold the mount there, since it has a receipt."""
+    site = new_site(kind, tickTime=2000, syncLimit=10)
+    follower = site.ensemble.followers()[0]
+    mount = site.mount_on(follower.hosts, site.ensemble.hosts, f"session_timeout={SESSION_S}")
+    mount.write("log", b"")
+    jobs = site.start_jobs(["lock", mount / "lock"])
+    with open(mount / "log", "ab", buffering=0) as log:
+        log.write(b"line\n" * (write == "append"))
+        site.cut_off(follower)
+    wait_for("it has moved", lambda: LEFT in mount.process.log())
+    site.finish(jobs)
+    assert mount.read("log") == b"line\n" * (write == "append")
+
+
+def test_mount_with_a_save_in_flight_stays_with_a_slow_follower(bench, new_site):
+    session_s = 24
+    site = new_site(prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers])
+    follower = site.ensemble.followers()[0]
+    mount = site.mount_on(follower.hosts, site.ensemble.hosts, f"session_timeout={session_s}")
+    mount.write("f", b"old")
+    jobs = site.start_jobs(["lock", mount / "lock"])
+    with open(mount / "f", "wb", buffering=0) as file:
+        file.write(b"new")
+        follower.order.write_text("hang")
+        threading.Timer(session_s * (1 / 10 + 1 / 20 + 1 / 40) + 0.2, follower.order.unlink).start()
+    site.finish(jobs)
+    assert mount.stats()["zkfs_reconnects_total"] == 0

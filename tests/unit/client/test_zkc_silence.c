@@ -18,6 +18,8 @@ struct row {
     int wait_ms;
 };
 
+static int64_t stake_from_ms; /* the mount has a change in flight from this time on */
+
 static void play(struct zkc_silence_timing timing, const struct row *rows, size_t count)
 {
     struct zkc_silence s = { .since_ms = 0 };
@@ -25,6 +27,7 @@ static void play(struct zkc_silence_timing timing, const struct row *rows, size_
         struct zkc_silence_input in = { .since_ms = r->since_ms,
                                         .unsent_bytes = r->unsent_bytes,
                                         .is_alive = r->result == ALIVE,
+                                        .has_stake = r->now_ms >= stake_from_ms,
                                         .timing = timing };
         if (r->result == ELSEWHERE || r->result == OWN) {
             in.proof = r->result == OWN ? ZKC_SILENCE_AT_OWN_ADDRESS : ZKC_SILENCE_ELSEWHERE;
@@ -68,6 +71,23 @@ static void test_server_is_kept_while_it_gives_signs_of_life(void **state)
         { 2520, 1000, 0, NONE, ZKC_SILENCE_LEAVE, -1 },
     };
     PLAY(lease, rows);
+}
+
+static void test_live_server_is_left_unless_a_change_is_in_flight_by_then(void **state)
+{
+    (void)state;
+    struct row rows[] = {
+        { 1500, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 },
+        { 1501, 1000, 0, ALIVE, ZKC_SILENCE_WAIT, 499 },
+        { 1510, 1000, 0, ELSEWHERE, ZKC_SILENCE_WAIT, 250 },
+        { 1760, 1000, 0, NONE, ZKC_SILENCE_LEAVE, -1 },
+    };
+    stake_from_ms = INT64_MAX;
+    PLAY(lease, rows);
+    stake_from_ms = 1760;
+    rows[3] = (struct row){ 1760, 1000, 0, NONE, ZKC_SILENCE_PROBE, 500 };
+    PLAY(lease, rows);
+    stake_from_ms = 0;
 }
 
 static void test_sign_of_life_behind_a_load_balancer_does_not_count(void **state)
@@ -135,6 +155,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_server_is_left_after_a_probe_and_the_grace_period),
         cmocka_unit_test(test_server_is_kept_while_it_gives_signs_of_life),
+        cmocka_unit_test(test_live_server_is_left_unless_a_change_is_in_flight_by_then),
         cmocka_unit_test(test_sign_of_life_behind_a_load_balancer_does_not_count),
         cmocka_unit_test(test_silence_alone_never_moves_the_mount),
         cmocka_unit_test(test_input_from_the_server_voids_a_probe),
