@@ -46,6 +46,14 @@ def await_start(process, text="DRIVER READY"):
     assert process.is_running(), process.log()[-3000:]
 
 
+def list_owners(servers):
+    """Returns {(address, session): paths} for the connections of these servers whose sessions own ephemeral znodes."""
+    owned = dict(re.findall(r"^(0x\w+):\n((?:\t.*\n)+)", servers[0].four_letter("dump"), re.M))
+    assert owned
+    connections = re.findall(r"^ (\S+)\[.*sid=(0x\w+),", "".join(server.four_letter("cons") for server in servers), re.M)
+    return {(address, session): set(owned[session].split()) for address, session in connections if session in owned}
+
+
 class Writes:
     """Calls put(key) with new keys in a thread, and lists those for which it returns true."""
 
@@ -133,17 +141,28 @@ class Story(contextlib.ExitStack):
         writes.go_on()
         return writes
 
+    @contextlib.contextmanager
+    def _keeping_clients_of(self, servers):
+        """Their clients that own ephemeral znodes keep those znodes, which stand for roles, and their connections."""
+        before = list_owners(servers)
+        print(f"the followers' clients own {before}")
+        yield
+        after = list_owners(servers)
+        assert {client: after.get(client, set()) & paths for client, paths in before.items()} == before
+
     def fail_leaders(self, check):
         """Kills ZooKeeper's leader, and then freezes the next one. Calls check() while each is away."""
         leader = self.ensemble.leader()
-        leader.kill9()
-        self.ensemble.leader()
-        check()
+        with self._keeping_clients_of(self.ensemble.followers()):
+            leader.kill9()
+            self.ensemble.leader()
+            check()
         leader.start()
         leader, others = self.ensemble.leader(), self.ensemble.followers()
-        freeze(leader)
-        wait_for("another server leads", lambda: "leader" in map(self.ensemble.mode, others), pause=PAUSE)
-        check()
+        with self._keeping_clients_of(others):
+            freeze(leader)
+            wait_for("another server leads", lambda: "leader" in map(self.ensemble.mode, others), pause=PAUSE)
+            check()
         leader.process.signal(signal.SIGCONT)
         becomes("follower", self.ensemble.mode, leader)
         self.ensemble.wait_until_applied()
