@@ -22,19 +22,23 @@ static uint64_t digest_quotas(const struct data_tree *t)
     return sum;
 }
 
+/* Returns false for an ephemeral znode, and for a container that has not been modified since zxid
+ * or has never had data, such as the container of a lock. */
+static bool is_persistent(const struct znode *n, int64_t zxid)
+{
+    enum znode_kind kind = znode_kind(n->stat.ephemeral_owner);
+    bool is_ignored = n->stat.mzxid <= zxid || (n->stat.version == 0 && n->data_len <= 0);
+    return !n->undigested && kind != ZNODE_EPHEMERAL && !(kind == ZNODE_CONTAINER && is_ignored);
+}
+
 /* Returns a digest of the parts of the tree that do not change when a session or a container
- * expires. The digest leaves out ephemeral znodes, and the cversion and pzxid of every znode. It
- * also leaves out each container that has not been modified since zxid or has never had data, such
- * as the container of a lock. */
+ * expires. It therefore leaves out the cversion and pzxid of every znode. */
 static int64_t digest_persistent(const struct data_tree *t, int64_t zxid)
 {
     uint64_t sum = digest_quotas(t);
     for (const struct znode *n = t->root; n; n = znode_next_below(t->root, n)) {
-        struct persisted_stat stat = n->stat;
-        enum znode_kind kind = znode_kind(stat.ephemeral_owner);
-        bool is_ignored = stat.mzxid <= zxid || (stat.version == 0 && n->data_len <= 0);
-        bool may_expire = kind == ZNODE_EPHEMERAL || (kind == ZNODE_CONTAINER && is_ignored);
-        if (!n->undigested && !may_expire) {
+        if (is_persistent(n, zxid)) {
+            struct persisted_stat stat = n->stat;
             stat.cversion = 0;
             stat.pzxid = 0;
             sum += znode_digest(n->body_crc, &stat);
@@ -52,6 +56,16 @@ struct departure departure_measure(const struct data_tree *t)
 bool departure_matches(const struct departure *d, const struct data_tree *t)
 {
     return d->state == DEPARTURE_MEASURED && d->digest == digest_persistent(t, d->zxid);
+}
+
+bool departure_is_overtaken(const struct departure *d, const struct data_tree *t)
+{
+    for (const struct znode *n = t->root; n; n = znode_next_below(t->root, n)) {
+        if (n->stat.mzxid > d->zxid && is_persistent(n, d->zxid)) {
+            return d->state == DEPARTURE_MEASURED;
+        }
+    }
+    return false;
 }
 
 void departure_print(const struct departure *d, struct buf *out)

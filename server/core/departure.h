@@ -29,6 +29,9 @@ struct departure departure_measure(const struct data_tree *t);
  * others. Sessions and containers that have expired since make no difference. Walks the whole
  * tree. */
 bool departure_matches(const struct departure *d, const struct data_tree *t);
+/* Returns true if t has a persistent znode that was created or set after the departure's last txn.
+ * Walks the whole tree. */
+bool departure_is_overtaken(const struct departure *d, const struct data_tree *t);
 
 /* Appends the line "\n#forced=1,STATE,ZXID,DIGEST", unless the state is DEPARTURE_NONE. */
 void departure_print(const struct departure *d, struct buf *out);

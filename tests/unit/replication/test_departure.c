@@ -90,6 +90,7 @@ static void test_F14_what_counts_as_a_write(void **state)
             append(&f, cases[i].steps[j]);
         }
         assert_int_equal(departure_matches(&departure, f.tree), !cases[i].is_write);
+        assert_true(cases[i].is_write || !departure_is_overtaken(&departure, f.tree));
         fini(&f);
     }
 }
