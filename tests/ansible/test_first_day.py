@@ -83,7 +83,7 @@ def test_a_server_and_a_follower_come_back_after_a_power_cut(deployed):
     deployed.await_roles()
     run = deployed.attempt("on", "ci", "zkfsctl wait /mnt/zk/web/nginx.conf --group /mnt/zk/web/rollout --hosts 2 --timeout 1m")
     assert run.status == 0, run
-    # The report may still be that of the lost session.
-    assert deployed.publish_page("after the cut").status == 0
+    # The report may still be that of the lost session, after whose end the host is absent for a moment.
+    assert deployed.publish_page("after the cut").status in (0, 3)
     wait_for(lambda: deployed.succeeds("web1", "curl -sS http://localhost/ | grep 'after the cut'"))
     wait_for(lambda: deployed.on("ci", "ls /mnt/zk/web/rollout/hosts").split() == FOLLOWERS)
