@@ -5,23 +5,12 @@
 #include <linux/limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
-#include "common/path_below.h"
 #include "common/xalloc.h"
-#include "ctl/base/mount.h"
 #include "ctl/install/content.h"
-
-/* All ACLs of a source with at most this many entries are read for each version. If you change it,
- * also update docs/reference/rollouts.md. */
-enum { ALWAYS_READ_MAX = 50 };
-
-struct source_acl {
-    char *origin;
-    dev_t device;
-    int64_t mzxid, aversion;
-    int result;
-};
 
 static int check_readable_by_any_client(const char *path)
 {
@@ -41,50 +30,38 @@ static int check_readable_by_any_client(const char *path)
     return -EACCES;
 }
 
-static int compare_origins(const void *a, const void *b)
+static int compare_paths(const void *a, const void *b)
 {
-    return strcmp(((const struct source_acl *)a)->origin, ((const struct source_acl *)b)->origin);
+    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Returns what is known about the same version of the same znode, or NULL. */
-static const struct source_acl *find(const struct source_acls *acls, const struct source_acl *now)
+/* Returns true if the entry's copy admits only its owner, and any group that the user has chosen. */
+static bool has_private_copy(const struct content_entry *e, const char *installed)
 {
-    const struct source_acl *old =
-        acls->count > 0 ? bsearch(now, acls->known, acls->count, sizeof(*now), compare_origins)
-                        : NULL;
-    bool is_same = old && old->device == now->device && old->mzxid == now->mzxid &&
-                   old->aversion == now->aversion;
-    return is_same ? old : NULL;
+    struct stat st;
+    char *copy = xasprintf("%s%s", installed, e->path);
+    bool has = stat(copy, &st) == 0 && S_ISDIR(st.st_mode) == S_ISDIR(e->mode) &&
+               !(st.st_mode & (st.st_gid == getegid() ? S_IRWXG | S_IRWXO : S_IRWXO));
+    free(copy);
+    return has;
 }
 
-int *source_acls_check(struct source_acls *acls, const struct content *c)
+int *source_acls_check(struct source_acls *acls, const struct content *c, const char *installed)
 {
     int *results = xcalloc(c->count + 1, sizeof(*results));
-    struct source_acls next = { xcalloc(c->count + 1, sizeof(*next.known)), 0 };
-    const char *last_read = "";
-    /* Backwards, so that a directory comes right after its entries. */
-    for (size_t i = c->count; i-- > 0;) {
+    struct source_acls next = { xcalloc(c->count + 1, sizeof(*next.paths)), 0 };
+    for (size_t i = 0; i < c->count; i++) {
         const struct content_entry *e = &c->entries[i];
-        struct source_acl now = { .origin = e->origin, .device = e->device };
-        bool has_version = c->count > ALWAYS_READ_MAX &&
-                           mount_read_number(e->origin, "mzxid", &now.mzxid) == 0 &&
-                           mount_read_number(e->origin, "aversion", &now.aversion) == 0;
-        const struct source_acl *old = has_version ? find(acls, &now) : NULL;
-        if (old && i > 0 && !path_is_within(last_read, e->path)) {
-            now.result = old->result;
-        } else {
-            /* The ACL of a private entry is read too, because the read also updates the mount's
-             * disk cache, from which the next boot may install the source. */
-            now.result = check_readable_by_any_client(e->origin);
-            last_read = e->path;
-        }
-        results[i] = now.result;
-        if (has_version && (now.result == 0 || now.result == -EACCES)) {
-            now.origin = xstrdup(e->origin);
-            next.known[next.count++] = now;
+        bool stays_private =
+            acls->count > 0 &&
+            bsearch(&e->path, acls->paths, acls->count, sizeof(e->path), compare_paths) &&
+            has_private_copy(e, installed);
+        results[i] = stays_private ? -EACCES : check_readable_by_any_client(e->origin);
+        if (results[i] == -EACCES) {
+            next.paths[next.count++] = xstrdup(e->path);
         }
     }
-    qsort(next.known, next.count, sizeof(*next.known), compare_origins);
+    qsort(next.paths, next.count, sizeof(*next.paths), compare_paths);
     source_acls_forget(acls);
     *acls = next;
     return results;
@@ -93,8 +70,8 @@ int *source_acls_check(struct source_acls *acls, const struct content *c)
 void source_acls_forget(struct source_acls *acls)
 {
     for (size_t i = 0; i < acls->count; i++) {
-        free(acls->known[i].origin);
+        free(acls->paths[i]);
     }
-    free(acls->known);
+    free(acls->paths);
     *acls = (struct source_acls){ 0 };
 }

@@ -3,27 +3,30 @@
 #define CTL_INSTALL_SOURCE_ACLS_H
 
 /*
- * Finds out which entries of a source every ZooKeeper client may read. Each ACL costs a request, so
- * the results for a large directory are kept from one version to the next.
+ * Finds out which entries of a source every ZooKeeper client may read.
  *
- * An ACL is read again if the mount shows a new mzxid or ACL version for its znode, and so are the
- * ACLs of the directories above that znode. New bytes are therefore always judged by current ACLs.
- * No watch reports a new ACL, so for an unchanged entry it counts once the mount has noticed it.
+ * No watch reports a new ACL, so the ACLs are read for each version, at one request each. The
+ * exception is an entry whose ACL was private and whose installed copy is private too: an install
+ * never widens a mode, so no ACL could change the result. An ACL that was public is read even if the
+ * copy is private, because that also updates the mount's disk cache, from which the next boot may
+ * install the source.
  */
 #include <stddef.h>
 
 struct content;
 
-/* A zeroed struct knows no ACL. */
+/* The sorted paths of the entries whose ACL was private at the last check. A zeroed struct has
+ * none. */
 struct source_acls {
-    struct source_acl *known; /* sorted by path */
+    char **paths;
     size_t count;
 };
 
 /* Returns an array with a result for each entry of c, which the caller frees. A result is 0 if
- * every client may read the znode, -EACCES if not, or the error that prevented reading the ACL. */
-int *source_acls_check(struct source_acls *acls, const struct content *c);
-/* Frees the results, so that the next check reads every ACL. */
+ * every client may read the znode, -EACCES if not, or the error that prevented reading the ACL.
+ * `installed` is the path of the copy that c is to replace. */
+int *source_acls_check(struct source_acls *acls, const struct content *c, const char *installed);
+/* Frees the paths, so that the next check reads every ACL. */
 void source_acls_forget(struct source_acls *acls);
 
 #endif

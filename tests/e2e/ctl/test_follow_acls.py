@@ -4,7 +4,7 @@ import os
 import signal
 
 import pytest
-from kazoo.security import make_acl, make_digest_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 from harness import rawzk
 from harness.ctl import await_log
@@ -12,12 +12,13 @@ from harness.files import mode
 from harness.waiting import wait_for
 
 FAST = ["--debounce", 0, "--settle", 0]
+PRIVATE = [make_acl("ip", "127.0.0.1", all=True)]
 
 
-def create_source(zk, count=1):
+def create_source(zk, count=1, acl=None):
     zk.create("/conf", None)
     for n in range(count):
-        zk.create(f"/conf/f{n}", b"0")
+        zk.create(f"/conf/f{n}", b"0", acl=acl)
 
 
 @pytest.mark.slow
@@ -46,7 +47,7 @@ def test_acls_are_read_without_threads_and_for_private_files_too(bench, tap, ctl
         return {path for kind, path in tap.asked if kind == rawzk.GET_ACL and path.startswith("/conf")}
 
     create_source(zk, 40)
-    zk.set_acls("/conf/f7", [make_acl("ip", "127.0.0.1", all=True)])
+    zk.set_acls("/conf/f7", PRIVATE)
     mount = new_mount(hosts=tap.hosts)
     follower = ctl.start("follow", mount / "conf", "--to", "etc", *FAST, "--", "true")
     await_log(follower, "applied")
@@ -67,8 +68,8 @@ def requests_of(mount):
 
 @pytest.mark.parametrize("server_kind", ["zkserver"])
 @pytest.mark.parametrize("refusal", [[], ["-e", "inject=syncfs:error=EIO"]], ids=["", "syncfs fails"])
-def test_one_changed_file_costs_few_requests_and_syncs(bench, ctl, new_mount, zk, refusal):
-    create_source(zk, 120)
+def test_one_changed_private_file_costs_few_requests_and_syncs(bench, ctl, new_mount, zk, refusal):
+    create_source(zk, 120, PRIVATE)
     mount = new_mount(options=["recheck_time=0"])
     strace = ["strace", "-D", "-o", "trace", "-e", "trace=/sync", "-E", "LSAN_OPTIONS=detect_leaks=0", *refusal]
     follower = ctl.start("follow", mount / "conf", "--to", "etc", *FAST, "--", "true", prefix=strace)
@@ -82,29 +83,18 @@ def test_one_changed_file_costs_few_requests_and_syncs(bench, ctl, new_mount, zk
     assert calls == ["syncfs"] + ["fsync"] * (121 if refusal else 1)
 
 
-def test_new_bytes_of_a_large_directory_are_judged_by_current_acls(bench, ctl, new_mount, zk):
-    """No watch reports an ACL. For an unchanged file it counts once the mount has seen it, or after SIGHUP."""
-
-    def are_private(*names):
-        return [mode(bench.path(f"etc/{name}")).endswith("------") for name in names]
-
-    private = [make_acl("ip", "127.0.0.1", all=True)]
-    create_source(zk, 60)
-    zk.create("/conf/sub/key", b"0", makepath=True)
-    mount = new_mount(options=["recheck_time=0"])
-    follower = ctl.start("follow", mount / "conf", "--to", "etc", *FAST, "--", "true")
+def test_acl_that_could_change_a_mode_is_read_for_each_version(bench, ctl, new_mount, zk):
+    """No watch reports an ACL. Here one is narrowed, and another is widened together with its installed copy."""
+    create_source(zk, 3)
+    zk.set_acls("/conf/f2", PRIVATE)
+    follower = ctl.start("follow", new_mount(options=["recheck_time=0"]) / "conf", "--to", "etc", *FAST, "--", "true")
     await_log(follower, "applied")
-    for name in "f1", "f2", "f3", "sub":
-        zk.set_acls(f"/conf/{name}", private)
-    os.getxattr(mount / "conf/f2", "user.zk.acl")
-    with zk.transaction() as both:
-        both.set_data("/conf/f1", b"secret")
-        both.set_data("/conf/sub/key", b"secret")
-    for name in "f1", "sub/key":
-        ctl.await_lines(f"etc/{name}", ["secret"])
-    assert are_private("f0", "f1", "f2", "sub") == [False, True, True, True]
-    follower.popen.send_signal(signal.SIGHUP)
-    wait_for("the unchanged file is private", lambda: are_private("f3") == [True])
+    zk.set_acls("/conf/f1", PRIVATE)
+    zk.set_acls("/conf/f2", OPEN_ACL_UNSAFE)
+    bench.path("etc/f2").chmod(0o644)
+    zk.set("/conf/f0", b"1")
+    ctl.await_lines("etc/f0", ["1"])
+    assert [mode(bench.path(f"etc/f{n}")) for n in (1, 2)] == ["-rw-------", "-rw-r--r--"]
 
 
 def test_unreadable_file_is_named_by_the_follower_and_by_wait(bench, ctl, mount, zk):
