@@ -35,7 +35,7 @@ static int compare_paths(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Returns true if the entry's copy admits only its owner, and any group that the user has chosen. */
+/* Returns true if the entry's copy admits only its owner, and a group that the user has chosen. */
 static bool has_private_copy(const struct content_entry *e, const char *installed)
 {
     struct stat st;

@@ -7,9 +7,9 @@
  *
  * No watch reports a new ACL, so the ACLs are read for each version, at one request each. The
  * exception is an entry whose ACL was private and whose installed copy is private too: an install
- * never widens a mode, so no ACL could change the result. An ACL that was public is read even if the
- * copy is private, because that also updates the mount's disk cache, from which the next boot may
- * install the source.
+ * never widens a mode, so no ACL could change the result. An ACL that was public is read even if
+ * the copy is private, because that also updates the mount's disk cache, from which the next boot
+ * may install the source.
  */
 #include <stddef.h>
 

@@ -44,7 +44,7 @@ struct tls_source {
     struct loop_timer timer;
     struct tls_file_stamp stamps[TLS_SOURCE_FILES]; /* of what was read last, or could not be */
     int64_t retry_ms;                 /* when to read the same files again; 0: they could be used */
-    int64_t choice_ms;                /* when the key store may next be searched for a valid entry */
+    int64_t choice_ms;                /* when to seek a valid entry in the key store again */
     int64_t turn_ms;                  /* the turn that spent_us belongs to */
     int64_t spent_us;                 /* on handshakes */
 };
