@@ -9,15 +9,15 @@ enum { ROUND_TRIP_BEATS = 2, LOST_BEATS = 4, ADRIFT_BEATS = 8 };
 void contact_begin(struct zab *z)
 {
     z->contact.confirmed_ms = z->now_ms;
+    z->contact.is_of_leader = z->role == STATE_LEADING;
     z->contact.overdue_beats = 0;
 }
 
 /* Joining a leader tells it nothing about the sessions that a learner has kept. */
 void contact_on_serve(struct zab *z, bool is_after_recess)
 {
-    z->contact.is_of_leader = z->role == STATE_LEADING;
     z->contact.round = 0;
-    if (z->contact.is_of_leader || !is_after_recess) {
+    if (z->role == STATE_LEADING || !is_after_recess) {
         contact_begin(z);
     }
 }
@@ -26,6 +26,7 @@ void contact_confirm(struct zab *z, int64_t at_ms)
 {
     if (at_ms > z->contact.confirmed_ms && at_ms <= z->now_ms) {
         z->contact.confirmed_ms = at_ms;
+        z->contact.is_of_leader = z->role == STATE_LEADING;
     }
     if (!contact_is_overdue(z)) {
         z->contact.overdue_beats = 0;

@@ -22,8 +22,8 @@ struct zab;
 
 struct contact {
     int64_t confirmed_ms;
+    bool is_of_leader;     /* this server was the leader at that time */
     int64_t overdue_beats; /* in a row */
-    bool is_of_leader;     /* this server last served as the leader */
     int64_t round;         /* of a leader's pings, which a quorum has yet to answer; 0: none */
     int64_t round_ms;      /* when it began */
 };

@@ -18,8 +18,7 @@ struct held_request {
     struct request req; /* its slices point behind this struct */
     int64_t number;     /* a learner's: in the order in which the leader was asked */
     bool is_answered;   /* a learner's sync: SYNC came */
-    int64_t zxid;       /* then; what had been committed by that time, and must be delivered first.
-                           Of a write that this leader has proposed: its txn's */
+    int64_t zxid; /* then; what had been committed by that time, and must be delivered first */
 };
 
 /* Returns a copy of the request that stands in no line yet. */

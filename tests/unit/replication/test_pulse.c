@@ -2,6 +2,8 @@
 /* When a silent leader is left (ZAB-24), and how long a server counts as in contact (K5). */
 #include "tests/unit/zab_world.h"
 
+#include "server/core/move.h"
+
 enum { BEAT_MS = 10, PATIENCE_BEATS = 5, SESSION_MS = 600 };
 
 static const char lost[] = "\n#lost=1,5,0";
@@ -260,6 +262,33 @@ static void test_K5_a_leader_without_a_quorum_confirms_no_report(void **state)
     fini(&f);
 }
 
+/* Its successor has restarted every timeout. */
+static void test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_with_pulse(&f);
+    propose(&f, 1);
+    log_synced(&f);
+    beats(&f, (SESSION_MS / 2 + TICK_MS / 2) / BEAT_MS);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+    beats(&f, 1);
+    assert_true(find(&f, ZAB_DO_RECESS) >= 0);
+    hear(&f, 1, (struct notification){ STATE_FOLLOWING, 2, 0, 9, 6, 0, SLICE_NULL });
+    hear(&f, 2, (struct notification){ STATE_LEADING, 2, 0, 9, 6, 0, SLICE_NULL });
+    f.link = f.z.learner.link;
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.link });
+    receive_from(&f, f.link, ZAB_LEADERINFO, zxid_make(6, 0), slice_of_str(MOVE_PROMISE));
+    receive(&f, ZAB_DIFF, zxid_make(5, 1));
+    receive(&f, ZAB_NEWLEADER, zxid_make(6, 0));
+    receive(&f, ZAB_PULSE, PULSE_BEAT);
+    receive(&f, ZAB_UPTODATE, -1);
+    assert_int_equal(f.z.actions[find(&f, ZAB_DO_DELIVER)].proposal->origin, 1);
+    assert_true(contact_is_lost(&f.z));
+    assert_false(contact_endangers(&f.z, SESSION_MS));
+    fini(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +302,7 @@ int main(void)
         cmocka_unit_test(test_K5_hearing_the_leader_is_no_contact),
         cmocka_unit_test(test_ZAB_24_the_pulse_is_off_while_a_learner_does_not_take_it),
         cmocka_unit_test(test_K5_a_leader_without_a_quorum_confirms_no_report),
+        cmocka_unit_test(test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
