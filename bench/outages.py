@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""From the failure of a mount's server to that mount's next write, on three of ours and on three of Apache's. One mount only
+"""From the failure of a server to a mount's next write, on three of ours and on three of Apache's. One mount only
 writes. The other also runs `zkfsctl lock`, whose confirmations make it leave a silent server sooner."""
 import statistics
 import time
@@ -22,8 +22,8 @@ ROUNDS = 3
 DEFAULT_SESSION_S = 10
 # The servers' settings, the session timeout, and the faults.
 SETUPS = [
-    (TICKS, DEFAULT_SESSION_S, ["killed follower", "frozen follower", "frozen leader"]),
-    ({**TICKS, **SILENT_LEADER_TICK}, SILENT_LEADER_SESSION_S, ["frozen leader, recommended settings"]),
+    (TICKS, DEFAULT_SESSION_S, ["killed follower", "frozen follower", "frozen leader", "follower of a frozen leader"]),
+    ({**TICKS, **SILENT_LEADER_TICK}, SILENT_LEADER_SESSION_S, ["frozen leader, settings for Apache"]),
 ]
 
 
@@ -44,7 +44,8 @@ def next_write_ms(mount: Mount, begin: float) -> float:
 def measure(bench: Bench, ensemble: Ensemble, fault: str, session_s: int) -> list[float]:
     """Returns the times of the plain mount and of the one with a lock."""
     server = ensemble.leader() if "leader" in fault else ensemble.followers()[0]
-    mounts = [mount_on(bench, ensemble, server, name, session_s) for name in ("plain", "locking")]
+    used = ensemble.followers()[0] if fault.startswith("follower of") else server
+    mounts = [mount_on(bench, ensemble, used, name, session_s) for name in ("plain", "locking")]
     ctl = Ctl(bench)
     try:
         for mount in mounts:

@@ -279,7 +279,7 @@ static void lead(struct world *w, bool of_ours)
     accept_link(w, 1);
     const struct learner_info info = { 1, ZAB_PROTOCOL_VERSION, 0 };
     learner_info_encode(&data, &info);
-    put_int(&data, of_ours ? ZAB_UNDERSTANDS_HANDOVER : 0);
+    put_int(&data, of_ours ? ZAB_UNDERSTANDS_HANDOVER | ZAB_TAKES_PULSE : 0);
     send_packet(w, 1, ZAB_FOLLOWERINFO, 0, &data);
     put_int(&data, 0);
     send_packet(w, 1, ZAB_ACKEPOCH, 1, &data);
@@ -297,6 +297,7 @@ static void follow(struct world *w)
     send_packet(w, 0, ZAB_LEADERINFO, zxid_make(1, 0), &data);
     send_packet(w, 0, ZAB_DIFF, 1, &data);
     send_packet(w, 0, ZAB_NEWLEADER, zxid_make(1, 0), &data);
+    send_packet(w, 0, ZAB_PULSE, PULSE_BEAT, &data);
     send_packet(w, 0, ZAB_UPTODATE, -1, &data);
     zk_assert(w->peer->is_serving);
     buf_fini(&data);
@@ -337,6 +338,7 @@ static void begin(struct world *w, uint8_t letter)
         .ensemble = &w->ensemble,
         .init_limit_ticks = 10,
         .sync_limit_ticks = 5,
+        .beat_ms = 10,
         .commit_log_count = 20,
         .is_reconfig_enabled = true,
         .reconfig_voters_min = 2,

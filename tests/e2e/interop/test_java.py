@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.ensemble import freeze
 from harness.java import compile_java, java
 from harness.servers import QUICK_JVM
 from harness.waiting import wait_for, wait_for_reply
@@ -51,3 +52,27 @@ def test_configuration_centre(bench, server, zk, classes):
     zk.set("/username", b"JavaPub")
     wait_for("it", lambda: program.log().endswith("changed: JavaPub, version 2\n"))
     program.terminate()
+
+
+def test_a_latch_outlasts_a_frozen_and_a_killed_leader(bench, new_ensemble, classes):
+    """Curator gives a latch up whenever it is disconnected. It uses an observer here, which never becomes the leader."""
+    ensemble = new_ensemble(("zkserver",) * 4, observers=(4,), tickTime=2000, initLimit=10, syncLimit=5).start()
+    observer = ensemble.servers[3]
+    zk = observer.client()
+    zk.create("/news")
+    holder = bench.spawn(java(classes, "Latch", observer.hosts), "latch")
+
+    def writes_go_on():
+        count = zk.exists("/news").numChildren
+        wait_for("the holder writes", lambda: zk.exists("/news").numChildren > count + 1)
+
+    for fault in freeze, lambda server: server.kill9():
+        writes_go_on()
+        leader = ensemble.leader()
+        fault(leader)
+        writes_go_on()
+        if leader.process.is_running():
+            leader.kill9()
+        leader.start()
+    holder.kill9()
+    assert sorted(holder.log().splitlines()) == ["CONNECTED", "leads"]
