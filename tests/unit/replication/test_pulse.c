@@ -164,6 +164,21 @@ static void test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit(void **
     fini(&f);
 }
 
+static void test_ZAB_24_a_link_that_a_proxy_closes_is_dialled_again_for_a_while(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    follow_again(&f);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    beats(&f, 1);
+    assert_true(find(&f, ZAB_DO_CONNECT) >= 0);
+    beats(&f, 3);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
 static void test_K5_hearing_the_leader_is_no_contact(void **state)
 {
     (void)state;
@@ -262,6 +277,21 @@ static void test_K5_a_leader_without_a_quorum_confirms_no_report(void **state)
     fini(&f);
 }
 
+/* The successor's other voter is stuck in an fsync, and answers no vote. */
+static void test_ZAB_24_a_former_leader_completes_its_successors_quorum(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_with_pulse(&f);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+    beats(&f, 1);
+    hear(&f, 2, (struct notification){ STATE_LEADING, 2, 0, 9, 4, 0, SLICE_NULL });
+    assert_int_equal(f.z.role, STATE_LOOKING); /* that is a predecessor */
+    hear(&f, 2, (struct notification){ STATE_LEADING, 2, 0, 9, 5, 0, SLICE_NULL });
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
 /* Its successor has restarted every timeout. */
 static void test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed(void **state)
 {
@@ -299,9 +329,11 @@ int main(void)
         cmocka_unit_test(test_ZAB_24_own_pauses_and_partial_packets_are_no_silence),
         cmocka_unit_test(test_ZAB_24_patience_follows_sync_limit_and_doubles),
         cmocka_unit_test(test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit),
+        cmocka_unit_test(test_ZAB_24_a_link_that_a_proxy_closes_is_dialled_again_for_a_while),
         cmocka_unit_test(test_K5_hearing_the_leader_is_no_contact),
         cmocka_unit_test(test_ZAB_24_the_pulse_is_off_while_a_learner_does_not_take_it),
         cmocka_unit_test(test_K5_a_leader_without_a_quorum_confirms_no_report),
+        cmocka_unit_test(test_ZAB_24_a_former_leader_completes_its_successors_quorum),
         cmocka_unit_test(test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
