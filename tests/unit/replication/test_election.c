@@ -357,10 +357,39 @@ static void test_votes_of_an_earlier_epoch_do_not_make_a_leader(void **state)
     assert_int_equal(e->state, STATE_LEADING);
 }
 
+/* It would dial server 2, which follows another by now, until syncLimit. */
+static void test_an_observer_does_not_follow_votes_that_have_changed(void **state)
+{
+    (void)state;
+    struct notification n = {
+        STATE_LOOKING, 2, 0x100000005, 1, 1, NOTIFICATION_VERSION, SLICE_NULL
+    };
+    struct ensemble ensemble;
+    struct election e;
+    ensemble_init_members(&ensemble, 4, VOTERS, 1);
+    election_init(&e, &ensemble);
+    election_start(&e, 0x100000005, 1, 1000);
+    election_on_notification(&e, 1, &n, 1000);
+    election_on_notification(&e, 2, &n, 1000);
+    election_on_tick(&e, 1200);
+    assert_int_equal(e.state, STATE_LOOKING);
+    assert_int_equal(e.out_count, VOTERS);
+    n.leader = 3;
+    n.state = STATE_FOLLOWING;
+    election_on_notification(&e, 2, &n, 1201);
+    n.state = STATE_LEADING;
+    election_on_notification(&e, 3, &n, 1201);
+    assert_int_equal(e.state, STATE_OBSERVING);
+    assert_int_equal(e.current.leader, 3);
+    election_fini(&e);
+    ensemble_fini(&ensemble);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D1_the_only_voter_does_not_lead_without_data),
+        cmocka_unit_test(test_an_observer_does_not_follow_votes_that_have_changed),
         cmocka_unit_test_setup_teardown(test_a_deaf_leader_is_not_elected_again, setup, teardown),
         cmocka_unit_test_setup_teardown(
             test_a_leader_that_lost_its_followers_for_a_moment_is_elected_again, setup, teardown),
