@@ -11,6 +11,7 @@
 #include "server/core/zxid.h"
 #include "tests/sim/registers.h"
 #include "tests/sim/world.h"
+#include "tests/sim/writes.h"
 
 /* ---- what there is to falsify --------------------------------------------------------------------- */
 
@@ -184,6 +185,38 @@ static void lose_a_session(struct world *w)
     }
 }
 
+static void acknowledge_another_write(struct world *w)
+{
+    succeeded(w, OP_SET_DATA)->value++;
+}
+
+static void store_what_was_refused(struct world *w)
+{
+    succeeded(w, OP_SET_DATA)->err = ZK_SESSION_MOVED;
+    writes_check(w);
+}
+
+static void store_twice(struct world *w)
+{
+    w->truth.committed[0] = succeeded(w, OP_SET_DATA)->zxid;
+    writes_check(w);
+}
+
+static void skip_a_write(struct world *w)
+{
+    struct op stored = *succeeded(w, OP_SET_DATA);
+    struct op skipped = stored;
+    skipped.xid = INT32_MAX;
+    w->users[stored.user].restarts_xids = false;
+    truth_lost(w, &skipped);
+    truth_lost(w, &stored);
+}
+
+static void leave_unanswered(struct world *w)
+{
+    w->users[0].line[w->users[0].line_count++] = *succeeded(w, OP_SET_DATA);
+}
+
 static void remember_another_tree(struct world *w)
 {
     in_the_middle(w)->has_digest = true;
@@ -331,6 +364,11 @@ static const struct broken all[] = {
     BROKEN(tell_late, "had been shown"),
     BROKEN(fire_for_nothing, "fired without a change"),
     BROKEN(lose_a_session, "a session that has ended is answered as a living one"),
+    BROKEN(acknowledge_another_write, "acknowledged with the txn of another"),
+    BROKEN(store_what_was_refused, "a write that was refused is stored"),
+    BROKEN(store_twice, "writes twice"),
+    BROKEN(skip_a_write, "a write was skipped"),
+    BROKEN(leave_unanswered, "is never answered"),
     BROKEN(remember_another_tree, "the servers had another tree"),
     BROKEN(change_a_tree, "end with different trees"),
     BROKEN(keep_old_members, "ends with other members"),
@@ -351,7 +389,7 @@ static const struct broken all[] = {
     BROKEN(suspect_a_disk, "is said to have gone back"),
 };
 
-enum { SEED = 877 }; /* has seen everything that is falsified here */
+enum { SEED = 16 }; /* has seen everything that is falsified here */
 
 static void complain_into(int fd, const struct broken *b)
 {

@@ -27,6 +27,8 @@ enum fault_kind {
     FAULT_BREAK_CLIENT,
     FAULT_CUT_USER, /* a user is cut off from one server, in one direction or both */
     FAULT_CLOG_USER,
+    FAULT_HOP,     /* a user abandons its connection with a write in it (user_hop) */
+    FAULT_SILENCE, /* the leader freezes, loses its power or is cut off, for longer than syncLimit */
     FAULT_LEAVE_BEHIND, /* a leader is unheard, but goes on hearing old answers for a while */
     FAULT_DISK_CALL,    /* a file call fails once: EIO, ENOSPC */
     FAULT_DISK_SYNC,    /* an fdatasync fails, and what it should have written is lost */
@@ -66,6 +68,8 @@ bool faults_want_quiet(const struct world *w, int32_t server);
 int32_t faults_tempt(const struct world *w, int32_t server);
 /* Servers with their bit in mask and the others do not hear each other for a while. */
 void faults_split(struct world *w, uint64_t mask);
+/* The server and the other servers do not hear each other until the caller ends that. */
+void faults_cut_off(struct world *w, int32_t server);
 /* Makes a firewall reject or drop new connections to the server's quorum port. */
 void faults_close_port(struct world *w, int32_t server);
 void faults_open_port_after(struct world *w, int32_t server, int64_t delay_us);

@@ -85,6 +85,8 @@ struct node {
     int64_t appended_zxid; /* last one handed to the log; prev of the next */
     int64_t told_zxid;     /* the newest COMMIT from the leader it follows */
     bool was_serving;
+    bool was_in_recess;
+    int64_t recess_us;     /* when its last recess began */
     int64_t reigned_epoch; /* the last one that it was seen to lead */
 };
 

@@ -28,6 +28,7 @@ void node_find_in_log(struct world *w, struct node *n, const struct zab_action *
     struct log_dirs dirs = dirs_of(n);
     int rc = log_bridge_find(&dirs, a->zxid, a->until_zxid, -1, &place);
     world_note(w, n->index, "log find", a->zxid, rc);
+    w->silence.has_no_bridge |= rc != 0;
     struct event *ev = world_plan_event(w, node_job_us(w, n), n->index, found_event);
     ev->a = a->link;
     buf_append(&ev->bytes, &place, sizeof(place));

@@ -19,6 +19,9 @@ void node_flush_clients(struct world *w, struct node *n)
     while ((it = list_pop_front(&n->outbox.dirty)) != NULL) {
         struct client *c = list_entry(it, struct client, dirty);
         struct link *l = c->conn;
+        if (buf_readable(&c->out) > 0 && n->was_in_recess && n->peer->is_in_recess) {
+            sim_fail(w, "server %d answers during a recess", n->index + 1);
+        }
         if (buf_readable(&c->out) > 0) {
             struct buf bytes = BUF_EMPTY;
             buf_append(&bytes, buf_head(&c->out), buf_readable(&c->out));
@@ -158,6 +161,12 @@ void node_on_client(struct world *w, struct node *n, struct link *l)
 void node_on_client_bytes(struct world *w, struct node *n, struct link *l, const struct buf *bytes)
 {
     if (l->end[1].owner) {
+        const struct client *c = l->end[1].owner;
+        const struct user *u = &w->users[l->end[0].endpoint - ENDPOINT_USERS];
+        if (c->state == CLIENT_READY && u->state == USER_READY && u->link != l &&
+            u->session_id == c->session_id) {
+            world_saw(w, SEEN_HALF_OPEN);
+        }
         node_turn(
             w, n,
             (struct peer_event){

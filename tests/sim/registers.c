@@ -18,27 +18,6 @@ static bool is_write(const struct op *op)
            op->type == OP_DELETE;
 }
 
-/* Did a write that was answered change the register? A multi says so in its first result. */
-static bool has_written(const struct op *op)
-{
-    if (op->err != ZK_OK) {
-        return false;
-    }
-    struct wire w;
-    wire_init(&w, buf_head(&op->answer), buf_readable(&op->answer));
-    return op->type != OP_MULTI || wire_int(&w) != OP_ERROR;
-}
-
-/* Users write "<user>.<count>". */
-static int64_t parse_value(struct slice data)
-{
-    int user;
-    long long count;
-    char text[24];
-    snprintf(text, sizeof(text), "%.*s", data.len > 0 ? data.len : 0, (const char *)data.data);
-    return sscanf(text, "%d.%lld", &user, &count) == 2 ? user_value(user, count) : -1;
-}
-
 /* False: it tells nothing about the register. */
 static bool to_register_op(const struct op *op, bool is_answered, struct register_op *out)
 {
@@ -46,7 +25,7 @@ static bool to_register_op(const struct op *op, bool is_answered, struct registe
     out->answered_us = is_answered ? op->answered_us : REGISTER_UNANSWERED;
     if (is_write(op)) {
         out->kind = REGISTER_WRITE;
-        return !is_answered || has_written(op);
+        return !is_answered || op_has_written(op);
     }
     if (op->type != OP_GET_DATA || !is_answered || op->synced_us == 0) {
         return false;
@@ -55,7 +34,7 @@ static bool to_register_op(const struct op *op, bool is_answered, struct registe
     wire_init(&w, buf_head(&op->answer), buf_readable(&op->answer));
     out->kind = REGISTER_READ;
     out->invoked_us = op->synced_us;
-    out->value = op->err == ZK_OK ? parse_value(wire_slice(&w)) : 0;
+    out->value = op->err == ZK_OK ? user_parse_value(wire_slice(&w)) : 0;
     return true;
 }
 
@@ -75,7 +54,7 @@ void registers_remember(struct world *w, const struct data_tree *tree)
         char path[16];
         snprintf(path, sizeof(path), "/r%d", r);
         const struct znode *n = data_tree_find(tree, slice_of_str(path));
-        w->truth.registers[r] = n ? parse_value(znode_data(n)) : 0;
+        w->truth.registers[r] = n ? user_parse_value(znode_data(n)) : 0;
     }
 }
 

@@ -14,6 +14,7 @@
 #include "server/tree/ephemerals.h"
 #include "tests/sim/outcome.h"
 #include "tests/sim/world.h"
+#include "tests/sim/writes.h"
 
 struct id_set {
     int64_t *ids;
@@ -37,24 +38,7 @@ struct replay {
 
 static _Noreturn void wrong(const struct replay *r, const struct op *op, const char *what)
 {
-    sim_fail(r->w, "user %d, xid %d, op %d %s at 0x%" PRIx64 " err %d: %s", op->user, op->xid,
-             op->type, op->path, op->zxid, op->err, what);
-}
-
-static struct known_txn *txn_of(const struct truth *t, int64_t zxid)
-{
-    size_t low = 0;
-    size_t high = t->txn_count;
-    while (low < high) {
-        size_t mid = (low + high) / 2;
-        if (t->txns[mid]->zxid < zxid) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    zk_assert(low < t->txn_count);
-    return t->txns[low];
+    op_fail(r->w, op, what);
 }
 
 /* ---- one txn ------------------------------------------------------------------------------------------- */
@@ -73,19 +57,6 @@ static void note_change(void *arg, const struct tree_change *change)
     c->is_parent_hidden =
         !acl_permits((struct acl_rules){ 0 }, change->parent_acl, PERM_READ, VEC_NULL);
     snprintf(c->path, sizeof(c->path), "%.*s", change->path.len, (const char *)change->path.data);
-}
-
-/* W6: what a session asked for earlier, at a server that it has left, does not happen after the later. */
-static void check_session_order(const struct replay *r, const struct txn *txn)
-{
-    struct session_seen *s = truth_session(&r->w->truth, txn->hdr.session_id);
-    if (s && txn->hdr.cxid <= s->last_cxid) {
-        sim_fail(r->w, "0x%" PRIx64 ": session 0x%" PRIx64 " wrote %d, now %d", txn->hdr.zxid,
-                 s->session_id, s->last_cxid, txn->hdr.cxid);
-    }
-    if (s) {
-        s->last_cxid = txn->hdr.cxid;
-    }
 }
 
 static int64_t *find_id(const struct id_set *set, int64_t id)
@@ -143,18 +114,16 @@ static void follow_sessions(struct replay *r, const struct txn *txn)
     } else if (!is_open(r, id)) {
         sim_fail(r->w, "0x%" PRIx64 ": session 0x%" PRIx64 " writes after its end", txn->hdr.zxid,
                  id);
-    } else {
-        check_session_order(r, txn);
-        if (!find_id(&r->sessions, id)) {
-            world_saw(r->w, SEEN_LOCAL_WRITE);
-        }
+    } else if (!find_id(&r->sessions, id)) {
+        world_saw(r->w, SEEN_LOCAL_WRITE);
     }
 }
 
 /* The end of a local session is nobody else's business. */
 static bool ended_local_session(const struct replay *r, const struct op *op, const struct txn *txn)
 {
-    bool is_logged = txn && txn->hdr.session_id == op->session_id && txn->hdr.cxid == op->xid;
+    bool is_logged = txn && txn->hdr.type == OP_CLOSE_SESSION &&
+                     txn->hdr.session_id == op->session_id && txn->hdr.cxid == op->xid;
     return op->type == OP_CLOSE_SESSION && r->w->plan.has_local_sessions && !is_logged;
 }
 
@@ -494,13 +463,14 @@ void replay_committed(struct world *w)
             begin_anew(&r);
         }
         check_answers(&r, i > 0 ? &txn : NULL, t->committed[i]);
-        apply(&r, txn_of(t, t->committed[i]), &txn);
+        apply(&r, truth_find(t, t->committed[i]), &txn);
     }
     if (t->is_restored && !r.is_restored) {
         begin_anew(&r);
     }
     check_answers(&r, t->committed_count > 0 ? &txn : NULL, INT64_MAX);
     check_write_order(&r);
+    writes_check(w);
     for (int64_t i = 0; i < t->watch_count; i++) {
         check_watch(w, &t->watches[i]);
     }

@@ -46,7 +46,7 @@ static struct node *find_common_leader(struct world *w)
     return leader;
 }
 
-static struct node *wait_for_common_leader(struct world *w)
+struct node *stalls_await_leader(struct world *w)
 {
     int64_t deadline_us = w->now_us + LIVENESS_BOUND_US;
     while (!find_common_leader(w)) {
@@ -72,9 +72,9 @@ static void play_closed_port(struct world *w)
 static void play_failing_leaders(struct world *w)
 {
     for (int i = 0; i < FAILOVERS; i++) {
-        struct node *leader = wait_for_common_leader(w);
+        struct node *leader = stalls_await_leader(w);
         node_kill(w, leader);
-        wait_for_common_leader(w);
+        stalls_await_leader(w);
         node_start(w, leader);
     }
     world_saw(w, SEEN_LEADERS_FAILED);
@@ -106,9 +106,9 @@ static struct node *draw_running(struct world *w, const struct node *except)
  * them back. Returns false if the users have made no such write. */
 static bool leave_last_copy(struct world *w, struct cast *cast)
 {
-    wait_for_common_leader(w);
+    stalls_await_leader(w);
     world_wait(w, world_below(w, WRITE_US_MAX));
-    const struct node *leader = wait_for_common_leader(w);
+    const struct node *leader = stalls_await_leader(w);
     cast->laggard_count = w->plan.voter_count / 2;
     for (int32_t i = 0; i < cast->laggard_count; i++) {
         cast->laggards[i] = draw_running(w, leader);
@@ -197,7 +197,7 @@ static void play_last_copy(struct world *w)
     } else {
         open_port_late(w, &cast);
     }
-    wait_for_common_leader(w);
+    stalls_await_leader(w);
 }
 
 void stalls_play(struct world *w)

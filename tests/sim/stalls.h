@@ -11,9 +11,12 @@
  *      last-copy         One server has the only copy of acknowledged writes, and the other servers
  *                        cannot follow it for a while. They must wait, and not cut the writes off.
  */
+struct node;
 struct world;
 
 /* Plays the story of the plan, from the first start of the servers. No event may call it. */
 void stalls_play(struct world *w);
+/* Lets time pass until all running servers serve, and returns their leader. */
+struct node *stalls_await_leader(struct world *w);
 
 #endif

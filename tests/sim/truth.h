@@ -26,7 +26,8 @@
  *                     this result; every read shows the tree of its zxid; a later write has a higher zxid
  *                     than one answered before it began; a read behind a sync sees all that had been
  *                     answered before the sync; watches fired before what they announce was shown; no
- *                     session wrote after its end, and its ephemerals ended with it
+ *                     session wrote after its end, and its ephemerals ended with it; each write took
+ *                     effect at most once (writes.h)
  *                     all servers serve the same tree, and know the same members, even if they are
  *                     none of them, and who follows the leader
  */
@@ -40,6 +41,7 @@
 
 struct world;
 struct node;
+struct user;
 
 /* One txn, as some server has logged it. */
 struct known_txn {
@@ -65,6 +67,7 @@ enum { OP_PARTS_MAX = 4 };
 struct op {
     int32_t user;
     int64_t session_id;
+    int64_t connection; /* counts the user's */
     int32_t xid;
     int32_t type;
     char path[32];
@@ -84,12 +87,18 @@ struct op {
     int64_t synced_us; /* a read behind a sync: when that began; else 0 */
 };
 
+/* Returns whether a write that was answered has changed the tree. */
+bool op_has_written(const struct op *op);
+/* Fails the run because of this request. */
+_Noreturn void op_fail(const struct world *w, const struct op *op, const char *what);
+
 /* One watch of a user, from the read that set it until it fired or its session ended. */
 struct watch_seen {
     int32_t user;
     bool is_child;
     bool had_node; /* else it waits for the node to be created */
     char path[32];
+    int64_t set_us;
     int64_t set_zxid;
     int64_t seen_zxid; /* the newest the user had been shown when it fired or ended */
     bool has_fired;
@@ -108,7 +117,7 @@ struct session_seen {
     int64_t session_id;
     int64_t touched_us;
     int32_t timeout_ms;
-    int32_t last_cxid; /* of the replay: the last write of it that has changed something */
+    int32_t user;
 };
 
 enum { EPOCHS_MAX = 65536 };
@@ -142,6 +151,8 @@ struct truth {
 void truth_init(struct truth *t, int32_t voters, int32_t observers);
 void truth_fini(struct truth *t);
 
+/* Returns NULL if no server has logged zxid. */
+struct known_txn *truth_find(const struct truth *t, int64_t zxid);
 /* Is zxid, which is committed or about to be, part of the history that ends with end? */
 bool truth_leads_to(const struct truth *t, int64_t zxid, int64_t end);
 /* Have the disks of a quorum of the members zxid? (truth_members.c) */
@@ -194,8 +205,8 @@ void truth_lost(struct world *w, const struct op *op);
 void truth_watch_over(struct world *w, const struct watch_seen *seen);
 /* NULL: no user has got an answer in it. */
 struct session_seen *truth_session(const struct truth *t, int64_t session_id);
-/* A request of this session that began then was answered. */
-void truth_touched(struct world *w, int64_t session_id, int32_t timeout_ms, int64_t began_us);
+/* A request of the user's session that began then was answered. */
+void truth_touched(struct world *w, const struct user *u, int64_t began_us);
 /* A user was told that its session is over: is it? (W4) */
 void truth_expired(struct world *w, int64_t session_id);
 

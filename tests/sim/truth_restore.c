@@ -42,9 +42,6 @@ static void forget_answers(struct truth *t)
     t->watch_count = 0;
     t->change_count = 0;
     t->acked_zxid = 0;
-    for (int64_t i = 0; i < t->session_count; i++) {
-        t->sessions[i].last_cxid = 0;
-    }
 }
 
 void truth_begin_anew(struct world *w, int64_t zxid, struct data_tree *tree)

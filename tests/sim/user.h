@@ -31,6 +31,11 @@ struct user {
     int32_t timeout_ms;
     int64_t last_zxid; /* the newest it was shown in this session */
     int32_t next_xid;
+    bool restarts_xids; /* on every connection, as kazoo does */
+    int64_t connection; /* counts them */
+    int32_t hops;       /* how many more connections it abandons as soon as it has them */
+    bool has_hopped;    /* it has abandoned its last connection, and writes first on the next */
+    int64_t ready_us;   /* when its session was confirmed on this connection */
     int64_t heard_us;
     int64_t sent_us;
     int64_t pinged_us; /* the last ping that was sent */
@@ -60,6 +65,9 @@ static inline int64_t user_value(int user, int64_t count)
     return ((int64_t)user + 1) << 32 | count;
 }
 
+/* Returns the number for such a text, or -1. */
+int64_t user_parse_value(struct slice data);
+
 /* The first user, where members change. Has the rights of the super user. */
 bool user_is_admin(const struct world *w, const struct user *u);
 
@@ -68,6 +76,9 @@ void user_fini(struct user *u);
 
 /* All servers are stopped, and begin anew with a backup. */
 void user_outlive(struct world *w, struct user *u);
+/* Makes a connected user write and leave at once. Its server may get the writes and the close only
+ * much later, and has a half-open connection until then. */
+void user_hop(struct world *w, struct user *u);
 void user_on_refused(struct world *w, struct user *u);
 void user_on_connected(struct world *w, struct user *u, struct link *link);
 void user_on_closed(struct world *w, struct user *u, struct link *link);

@@ -34,6 +34,7 @@ struct op *user_begin_op(struct world *w, struct user *u, struct buf *frame, int
     memset(op, 0, sizeof(*op));
     op->user = u->index;
     op->session_id = u->session_id;
+    op->connection = u->connection;
     op->xid = type == OP_SET_WATCHES ? XID_SET_WATCHES : u->next_xid++;
     op->type = type;
     op->invoked_us = w->now_us;
@@ -43,6 +44,15 @@ struct op *user_begin_op(struct world *w, struct user *u, struct buf *frame, int
 }
 
 /* ---- requests ------------------------------------------------------------------------------- */
+
+int64_t user_parse_value(struct slice data)
+{
+    int user;
+    long long count;
+    char text[24];
+    snprintf(text, sizeof(text), "%.*s", data.len > 0 ? data.len : 0, (const char *)data.data);
+    return sscanf(text, "%d.%lld", &user, &count) == 2 ? user_value(user, count) : -1;
+}
 
 /* Something nobody else writes. */
 static struct slice new_value(struct user *u, char *text, size_t size)
@@ -71,6 +81,11 @@ static void create(struct world *w, struct user *u, const char *path, int32_t fl
                                 flags };
     create_request_encode(&frame, &r);
     user_send_frame(w, u, &frame);
+}
+
+void user_append(struct world *w, struct user *u)
+{
+    create(w, u, "/h-", CREATE_SEQUENTIAL);
 }
 
 static int32_t some_version(struct world *w)

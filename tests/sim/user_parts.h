@@ -21,6 +21,8 @@ struct op *user_begin_op(struct world *w, struct user *u, struct buf *frame, int
 void user_begin_something(struct world *w, struct user *u);
 
 void user_set_register(struct world *w, struct user *u, const char *path);
+/* Creates a sequential znode, which no register is concerned with and which always succeeds. */
+void user_append(struct world *w, struct user *u);
 void user_sync_and_read(struct world *w, struct user *u, const char *path);
 
 /* ---- user_admin.c ---- */

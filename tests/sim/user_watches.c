@@ -33,6 +33,10 @@ static void drop_watch(struct world *w, struct user *u, int32_t i, bool has_fire
     if (has_fired) {
         world_saw(w, SEEN_WATCH_FIRED);
     }
+    if (has_fired && u->watches[i].set_us < w->nodes[u->server].recess_us &&
+        u->ready_us < w->nodes[u->server].recess_us) {
+        world_saw(w, SEEN_WATCH_KEPT);
+    }
     u->watches[i].has_fired = has_fired;
     u->watches[i].seen_zxid = u->last_zxid;
     truth_watch_over(w, &u->watches[i]);
@@ -104,6 +108,7 @@ void user_add_watch(struct user *u, const struct op *op)
     seen->user = u->index;
     seen->is_child = op->type == OP_GET_CHILDREN2;
     snprintf(seen->path, sizeof(seen->path), "%s", op->path);
+    seen->set_us = op->answered_us;
     seen->set_zxid = op->zxid;
     seen->had_node = op->err == ZK_OK;
 }
