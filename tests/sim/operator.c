@@ -107,11 +107,19 @@ static bool names_a_member(const struct world *w, const struct node *n)
     return false;
 }
 
+/* F9: with a member's disk, such a server takes its id for that member's new one, and waits for
+ * the others to be renumbered too. */
+static bool may_seem_renumbered(const struct world *w, const struct node *n)
+{
+    const struct quorum_config *members = w->truth.members;
+    return !quorum_config_find(members, n->sid) && n->file->voter_count == members->voter_count;
+}
+
 void operator_mend_files(struct world *w)
 {
     for (int32_t i = 0; i < w->plan.server_count; i++) {
         struct node *n = &w->nodes[i];
-        if (n->has_other_disk && !names_a_member(w, n)) {
+        if (n->has_other_disk && (!names_a_member(w, n) || may_seem_renumbered(w, n))) {
             world_note(w, i, "mended file", 0, 0);
             node_kill(w, n);
             quorum_config_unref(n->file);
