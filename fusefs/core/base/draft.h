@@ -41,7 +41,6 @@ struct draft_doubt {
 /* The receipt that the attempts to append the draft's bytes carry; see file/receipt.h. */
 struct draft_receipt {
     uint32_t number; /* 0 if the draft holds no receipt */
-    bool is_new;     /* the receipt was not known to exist before these attempts */
     int64_t session_id;
     int64_t token;
 };

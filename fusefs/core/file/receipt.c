@@ -150,7 +150,6 @@ int receipt_add(struct core *core, struct draft *draft, struct receipt_append ap
     }
     print_path(r, use->path);
     struct receipt_slot *slot = &core->receipts->slots[r->number - 1];
-    r->is_new = r->is_new || slot->made_in != r->session_id;
     /* A create that waited for a connection could not be withdrawn, and would delay a takeover. */
     if (slot->made_in != r->session_id && core->session.is_connected) {
         slot->made_in = r->session_id;
@@ -189,8 +188,9 @@ bool receipt_has_failed(struct core *core, struct receipt_use *use, const struct
 static enum receipt_verdict judge(struct receipt_use *use, const struct zkc_result *result)
 {
     const struct draft_receipt *r = &use->held;
-    /* A new receipt that is missing was never created, so its multi has failed. */
-    if (result->rc == ZNONODE && r->is_new && r->session_id == use->core->session.id) {
+    /* A multi fails without its receipt. If an operator has deleted that only since the multi, the
+     * line is repeated, which is better than losing it. */
+    if (result->rc == ZNONODE && r->session_id == use->core->session.id) {
         return RECEIPT_NOT_APPLIED;
     }
     if (result->rc != ZOK) {

@@ -155,7 +155,6 @@ static void format_receipt(struct record *r, struct draft *draft)
     if (draft->receipt.number > 0) {
         FIELD(draft->receipt.session_id);
         FIELD(draft->receipt.token);
-        FIELD(draft->receipt.is_new);
     }
 }
 

@@ -203,6 +203,14 @@ def test_server_that_answers_with_garbage(tap, new_mount, zk, garbage):
     wait_for("it hears of changes", lambda: mount.read("f") == b"after")
 
 
+def test_frame_with_a_negative_length_ends_the_connection_at_once(tap, new_mount, zk):
+    zk.create("/f", b"v")
+    mount = new_mount(hosts=tap.hosts, options=["session_timeout=30", "timeout=10"])
+    tap.garble(b"\xff" * 32)
+    assert mount.read("f") == b"v"
+    assert mount.stats()["zkfs_reconnects_total"] == 1
+
+
 @pytest.mark.slow
 def test_slow_server_is_waited_for_while_it_answers(tap, new_mount, zk):
     """Everything that is asked about a large directory is asked at once, and waits for its turn. The session outlives

@@ -18,6 +18,8 @@ RECEIPTS = "/zookeeper/zkfs"
 WRITES = rawzk.SET_DATA, rawzk.CREATE2, rawzk.MULTI
 REFUSED = "cannot keep receipts"
 
+pytestmark = pytest.mark.own_server  # the tests count, close and delete the receipts of all mounts
+
 either_loss = pytest.mark.parametrize("is_applied", [True, False], ids=["reply-lost", "request-lost"])
 
 
@@ -119,11 +121,13 @@ def test_login_with_few_rights(bench, new_mount, tap, zk, may_create):
     assert schemes == ["digest"] * may_create
 
 
-def test_append_outlasts_the_deletion_of_the_receipts(mount, zk):
+def test_append_outlasts_the_deletion_of_the_receipts(new_mount, tap, zk):
+    mount = new_mount(hosts=tap.hosts)
     append(mount / "log", b"1\n")
     zk.delete(RECEIPTS, recursive=True)
+    lost = lose_beside(tap, zk, "/log", False, [b"2\n"])
     append(mount / "log", b"2\n")
-    assert zk.get("/log")[0] == b"1\n2\n" and len(receipts(zk)) == 1
+    assert lost.wait(TIMEOUT) and zk.get("/log")[0] == b"1\n2\n2\n" and len(receipts(zk)) == 1
 
 
 WRITER = """
