@@ -317,7 +317,6 @@ static void look_for_lost_data(const struct config *cfg)
 
 static int serve(const struct config *cfg, int ready_fd)
 {
-    signal(SIGPIPE, SIG_IGN);
     be_impatient_with_name_servers();
     name_krb5_config(cfg);
     raise_fd_limit();
@@ -365,6 +364,8 @@ static int run(const struct options *options, const struct command *command, con
     bool is_server = !command || !command->handle;
     if (!is_server) {
         fprintf(stderr, "Using config: %s\n", path);
+    } else if (!options->print_config) {
+        signal(SIGPIPE, SIG_IGN); /* before the first line of the log, whose reader may be gone */
     }
     bool begins =
         is_server || command->handle == control_start || command->handle == control_restart;

@@ -90,7 +90,7 @@ static bool must_relay_output(void)
     struct pollfd hangup = { .fd = STDOUT_FILENO };
     return poll(&hangup, 1, 0) > 0 ||
            (fstat(STDOUT_FILENO, &out) == 0 && fstat(STDERR_FILENO, &errors) == 0 &&
-            !S_ISCHR(out.st_mode) && out.st_dev == errors.st_dev && out.st_ino == errors.st_ino);
+            !isatty(STDOUT_FILENO) && out.st_dev == errors.st_dev && out.st_ino == errors.st_ino);
 }
 
 /* Starts the job. pipes[0] receives the read end of its standard output, if that is collected or

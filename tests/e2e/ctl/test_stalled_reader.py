@@ -191,6 +191,11 @@ def test_reload_that_prints_succeeds_after_the_reader_has_ended(ctl, mount, log,
         log.await_text(NOTICE + b", because standard error failed: Broken pipe")
 
 
+def test_reload_that_prints_succeeds_if_the_log_has_no_room(ctl, mount, log):
+    ctl.start("follow", mount / "conf", "--", "sh", "-c", "echo reloading && cat >live", prefix=["sh", "-c", 'exec "$@" >/dev/full 2>&1', "sh"])
+    ctl.await_lines("live", ["v1"])
+
+
 @pytest.mark.parametrize("has_group", [False, True])
 def test_non_blocking_pipe_loses_nothing(ctl, mount, log, has_group):
     unblock = "import os, sys; os.dup2(os.open('log', os.O_WRONLY | os.O_NONBLOCK), 2); os.execv(sys.argv[1], sys.argv[1:])"

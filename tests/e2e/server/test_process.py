@@ -39,6 +39,12 @@ def test_ready_fd_tells_the_port_that_was_chosen(bench, ours):
     assert process.terminate() == 0
 
 
+def test_starts_although_the_reader_of_its_log_is_gone(bench, ours):
+    script = 'mkfifo gone; exec 3<>gone >gone 2>&1 3<&-; exec "$@"'
+    ours.process = bench.spawn(["sh", "-c", script, "sh", ZKSERVER, "start-foreground", ours.config], "unread", cwd=ours.folder)
+    wait_for("it serves", ours.is_serving)
+
+
 def test_systemd_is_told(bench, ours):
     path = bench.path("notify")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
