@@ -10,6 +10,7 @@
 
 #include "common/shell_quote.h"
 #include "common/xalloc.h"
+#include "ctl/base/mount.h"
 #include "ctl/base/say.h"
 #include "ctl/core/dir_update.h"
 #include "ctl/publish/dir_store.h"
@@ -20,7 +21,7 @@ enum { CAUSES_MAX = 3 };
 
 static const struct readers everybody = { .kind = READERS_ALL };
 
-enum leak { LEAK_BY_MODE, LEAK_BY_OPEN_ACL, LEAK_BY_OTHER_ACL };
+enum leak { LEAK_BY_MODE, LEAK_BY_OPEN_ACL, LEAK_BY_OTHER_ACL, LEAK_BY_UNSTORED_MODE };
 
 struct finding {
     enum leak leak;
@@ -39,21 +40,34 @@ struct check {
 
 /* ---- the source ------------------------------------------------------------------------------ */
 
+/* Returns the users whom --mode admits. */
+static struct readers find_given_limit(const struct check *c)
+{
+    struct readers limit = everybody;
+    const struct protection given = { .mode = (mode_t)c->o->access.mode,
+                                      .group = READERS_SEVERAL_GROUPS };
+    if (c->o->access.mode >= 0) {
+        protection_narrow_readers(&limit, &given);
+    }
+    return limit;
+}
+
 /* Returns the users whom this one entry of the source admits. If nobody has chosen its group, as
  * under the umask 027, its mode says only that the value is for some group. */
 static struct readers find_limit(const struct check *c, const struct dir_entry *e)
 {
     struct readers limit = everybody;
-    const struct protection given = { .mode = (mode_t)c->o->access.mode,
-                                      .group = READERS_SEVERAL_GROUPS };
-    protection_narrow_readers(&limit, c->o->access.mode >= 0 ? &given : &e->protection);
+    const struct readers given = find_given_limit(c);
+    if (c->o->access.mode < 0 || e->path[0]) {
+        protection_narrow_readers(&limit, &e->protection);
+    }
     if (limit.kind == READERS_GROUP) {
         const struct passwd *owner = getpwuid(e->protection.user);
         if (limit.group == (owner ? owner->pw_gid : getegid())) {
             limit.group = READERS_SEVERAL_GROUPS;
         }
     }
-    return limit;
+    return protection_has_more_readers(limit, given) ? given : limit;
 }
 
 /* Returns the file `e` or its nearest directory whose mode keeps some of `users` out, or NULL. */
@@ -138,7 +152,8 @@ static void explain(const struct check *c, struct finding f, const struct dir_en
 {
     static const char *const readers[] = { [LEAK_BY_MODE] = "other users",
                                            [LEAK_BY_OPEN_ACL] = "every ZooKeeper client",
-                                           [LEAK_BY_OTHER_ACL] = "other logins" };
+                                           [LEAK_BY_OTHER_ACL] = "other logins",
+                                           [LEAK_BY_UNSTORED_MODE] = "users of other hosts" };
     const struct dir_entry *target = f.leak == LEAK_BY_MODE ? f.cause : e;
     struct readers limit = find_limit(c, f.cause);
     char *from = quote_below(c->source->path, f.cause);
@@ -146,9 +161,12 @@ static void explain(const struct check *c, struct finding f, const struct dir_en
     char *real = xasprintf("%s%s", c->place->path, target->path);
     char *refusal = xasprintf("refused: %s could read %s%s", readers[f.leak], c->o->path, e->path);
     unsigned mode = f.cause->protection.mode & 0777;
-    if (f.leak != LEAK_BY_MODE && has_private_acl(e)) {
+    if (f.leak == LEAK_BY_UNSTORED_MODE) {
+        say("%s, because only this mount's umask= hides it", refusal);
+    } else if (f.leak != LEAK_BY_MODE && has_private_acl(e)) {
         say("%s, but the ACL of %s keeps them out", refusal, from);
-    } else if (c->o->access.mode >= 0) {
+    } else if (protection_has_more_readers(f.leak == LEAK_BY_MODE ? users : everybody,
+                                           find_given_limit(c))) {
         say("%s, in spite of --mode %03o", refusal, (unsigned)c->o->access.mode);
     } else if (limit.kind == READERS_GROUP && limit.group != READERS_SEVERAL_GROUPS) {
         say("%s, but %s has the mode %03o and the group %u", refusal, from, mode,
@@ -159,6 +177,10 @@ static void explain(const struct check *c, struct finding f, const struct dir_en
     }
     if (f.leak == LEAK_BY_MODE) {
         advise_on_mode(limit, users.kind == limit.kind, to, access(real, F_OK) == 0);
+    } else if (f.leak == LEAK_BY_UNSTORED_MODE) {
+        say("  to keep it secret, publish through a mount whose umask= lets a group read, as 027 "
+            "does");
+        say("  if all hosts mount with this umask=, pass --expose");
     } else {
         advise_on_acl(e, from, to, access(real, F_OK) == 0);
     }
@@ -200,9 +222,10 @@ static int finish(struct check *c, int err, bool *is_safe)
 
 /* Compares the file `e` of the source with a target that admits these users and has this ACL.
  * Logins are compared only within one mount, because a copy between two applications or ensembles
- * is meant to get other logins. */
+ * is meant to get other logins. `is_unstored` says that the target looks private only because all
+ * files of this mount do. */
 static void compare(struct check *c, const struct dir_entry *e, struct readers users,
-                    const char *acl)
+                    const char *acl, bool is_unstored)
 {
     const struct protection target = { .acl = (char *)acl };
     const struct dir_entry *cause = find_stricter(c, e, users);
@@ -211,6 +234,10 @@ static void compare(struct check *c, const struct dir_entry *e, struct readers u
     }
     if (c->o->exposes) {
         return;
+    }
+    cause = is_unstored ? find_stricter(c, e, everybody) : NULL;
+    if (cause) {
+        refuse(c, (struct finding){ LEAK_BY_UNSTORED_MODE, cause }, e, users);
     }
     if (protection_is_public(&target)) {
         bool is_open_already = e->protection.acl && c->o->access.mode < 0;
@@ -223,6 +250,16 @@ static void compare(struct check *c, const struct dir_entry *e, struct readers u
                !protection_acl_is_within(&target, &e->protection)) {
         refuse(c, (struct finding){ LEAK_BY_OTHER_ACL, e }, e, users);
     }
+}
+
+static void compare_existing(struct check *c, const struct dir_entry *e, const char *path,
+                             const struct protection *found)
+{
+    int64_t has_mode = 1;
+    if (!(found->mode & 0044)) {
+        (void)mount_read_number(path, "hasMode", &has_mode);
+    }
+    compare(c, e, file_access_find_readers(path, c->place->device), found->acl, !has_mode);
 }
 
 /* Returns the permissions that a new file with this mode gets in `dir`, or NULL after an error. */
@@ -261,8 +298,14 @@ static int check_new(struct check *c, const struct dir_entry *e, const char *dir
             acl = acl ? acl : wanted->acl && !protection_is_open(wanted) ? wanted->acl : shown->acl;
         }
     }
+    bool is_unstored = false;
+    if (!err && users.kind == READERS_NONE && !c->place->stores_modes &&
+        !dir_value_find(planned, e)->protection.has_metadata) {
+        const struct protection *widest = probe(c, dir, 0644, &err);
+        is_unstored = widest && !(widest->mode & 0044);
+    }
     if (!err) {
-        compare(c, e, users, acl);
+        compare(c, e, users, acl, is_unstored);
     }
     return err;
 }
@@ -280,7 +323,7 @@ int exposure_check_file(const struct ctl_options *o, const struct source *s,
         struct protection found;
         err = file_access_read(file->path, &found);
         if (!err) {
-            compare(&c, e, file_access_find_readers(file->path, file->device), found.acl);
+            compare_existing(&c, e, file->path, &found);
         }
         err = store_report("read the ACL of", file->path, err == -ENOENT ? -ESTALE : err);
         free(found.acl);
@@ -299,7 +342,7 @@ static int check_entry(struct check *c, const struct dir_change *change, const s
     const struct dir_entry *old = dir_value_find(&change->from, e);
     int err = 0;
     if (old) {
-        compare(c, e, file_access_find_readers(path, c->place->device), old->protection.acl);
+        compare_existing(c, e, path, &old->protection);
     } else {
         err = check_new(c, e, path, &change->to, existing);
     }

@@ -7,8 +7,9 @@
  *
  * The users who can read the target, as this mount shows it, are compared with the mode of the
  * source file and of each of its directories. The directories above the source do not count,
- * because a home directory is often private. --mode stands in for all those modes. A value that any
- * of them keeps private also needs a private ACL, unless its source has an open one.
+ * because a home directory is often private. --mode stands in for the mode of the source itself,
+ * but can only narrow those of a directory's entries. A value that any of them keeps private also
+ * needs a private ACL, unless its source has an open one, and a mount that stores a private mode.
  *
  * The permissions of a new file are not predicted, but read back from an empty temporary file.
  */

@@ -283,9 +283,28 @@ def test_copy_within_a_mount_gets_no_wider_acl(bench, ctl, mount, new_mount, zk)
 
 def test_mode_succeeds_if_the_mount_grants_less(bench, ctl, new_mount):
     mount = new_mount(options=["umask=027", CLOSED])
-    bench.sh("umask 077; mkdir source; echo 1 >source/main")
-    assert publish(ctl, "source/main", mount / "file", "--mode", 644) == publish(ctl, "source", mount / "conf", "--mode", 644) == ""
+    bench.sh("umask 077; mkdir source; echo 1 >source/main; cp source/main main; chmod a+r source/main")
+    assert publish(ctl, "main", mount / "file", "--mode", 644) == publish(ctl, "source", mount / "conf", "--mode", 644) == ""
     assert modes_of(mount / "file", mount / "conf/main") == [0o640] * 2
+
+
+def test_mode_opens_no_key_inside_a_directory(bench, ctl, closed, zk):
+    source = make(bench, "source", {"main": b"1", "key": b"secret"})
+    (source / "key").chmod(0o600)
+    said = refusal_of(ctl, zk, source, closed / "conf", "--mode", 644)
+    assert f"but {source / 'key'} has the mode 600" in said and "--mode" not in said
+    assert publish(ctl, source, closed / "conf", "--mode", 600) == "" and modes_of(closed / "conf/main") == [0o600]
+
+
+def test_key_is_not_entrusted_to_a_mount_that_only_shows_it_as_private(bench, ctl, new_mount, closed, zk):
+    strict, source = new_mount("strict", options=["umask=077", CLOSED]), make(bench, "source", {"key": b"1"})
+    assert publish(ctl, source, strict / "public") == ""
+    bench.sh("chmod 600 source/key; echo 2 >source/key")
+    assert publish(ctl, source, closed / "stored") == ""
+    bench.sh("echo 3 >source/key")
+    for words in (source / "key", strict / "new"), (source, strict / "new"), (source, strict / "public"), (source / "key", strict / "public/key"):
+        assert "only this mount's umask= hides it" in refusal_of(ctl, zk, *words)
+    assert publish(ctl, source, strict / "stored") == publish(ctl, source, strict / "new", "--expose") == ""
 
 
 # ---- the history
