@@ -11,22 +11,21 @@
 /* In zkCli's words where it has any. */
 static char *describe_fault(const struct acl_reader *r)
 {
-    int len = (int)r->entry_len;
     if (r->fault == ACL_FAULT_EMPTY) {
         return xstrdup(acl_fault_text(r->fault));
-    }
-    if (r->fault == ACL_FAULT_FORM) {
-        char *entry = xstrndup(r->entry, r->entry_len); /* it may be USER:PASSWORD */
-        char *shown = strncmp(entry, "world:", 6) == 0 ? xstrdup(entry) : redact_value(entry);
-        char *fault = xasprintf("%s does not have the form scheme:id:perm", shown);
-        free(shown);
-        free(entry);
-        return fault;
     }
     if (r->fault == ACL_FAULT_PERMS && r->letter > ' ' && r->letter <= '~') {
         return xasprintf("Unknown perm type: %c", r->letter);
     }
-    return xasprintf("%.*s: %s", len, r->entry, acl_fault_text(r->fault));
+    char *entry = xstrndup(r->entry, r->entry_len); /* it may be or contain a password */
+    bool is_harmless = r->fault == ACL_FAULT_FORM && strncmp(entry, "world:", 6) == 0;
+    char *shown = is_harmless ? xstrdup(entry) : redact_unknown(entry, false);
+    char *fault = r->fault == ACL_FAULT_FORM
+                      ? xasprintf("%s does not have the form scheme:id:perm", shown)
+                      : xasprintf("%s: %s", shown, acl_fault_text(r->fault));
+    free(shown);
+    free(entry);
+    return fault;
 }
 
 char *acl_argument_parse(const char *text, struct ACL_vector *acl)
@@ -35,7 +34,7 @@ char *acl_argument_parse(const char *text, struct ACL_vector *acl)
     struct acl_reader r;
     int status;
     acl_reader_init(&r, text, strlen(text));
-    while ((status = acl_reader_next(&r)) > 0) {
+    while ((status = acl_reader_next_given(&r)) > 0) {
         list.data = xrealloc(list.data, ((size_t)list.count + 1) * sizeof(*list.data));
         list.data[list.count++] = (struct ACL){
             .perms = r.perms,

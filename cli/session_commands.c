@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "common/properties.h"
-#include "common/redact.h"
 #include "cli/client_extra.h"
 #include "cli/command_table.h"
 #include "cli/data_file.h"
@@ -17,10 +16,14 @@ enum cli_status command_addauth(struct cli *cli, const struct command_args *args
 {
     const char *scheme = args->operand[0];
     const char *auth = args->operand[1] ? args->operand[1] : "";
+    /* Servers log a scheme that they do not know, so a misplaced password must not be sent. */
+    bool needs_auth = strcmp(scheme, "ip") != 0 && strcmp(scheme, "x509") != 0;
+    if (strchr(scheme, ':') || (needs_auth && !args->operand[1])) {
+        fputs("expected addauth SCHEME AUTH, such as addauth digest USER:PASSWORD\n", stderr);
+        return CLI_MISUSED;
+    }
     struct answer *a = client_add_auth(&cli->client, scheme, auth);
-    char *shown = redact_value(scheme); /* It may be a whole line of an auth file. */
-    enum cli_status status = cli_wait(cli, a, shown);
-    free(shown);
+    enum cli_status status = cli_wait(cli, a, scheme);
     if (status == CLI_OK) {
         client_keep_auth(&cli->client, scheme, auth);
         answer_free(a);

@@ -166,7 +166,7 @@ static bool read_acl(const char *text, struct acl_builder *acl)
     struct acl_reader r;
     int status;
     acl_reader_init(&r, text, strlen(text));
-    while ((status = acl_reader_next(&r)) > 0) {
+    while ((status = acl_reader_next_given(&r)) > 0) {
         acl_builder_add(&given, (struct acl){ r.perms,
                                               { (const uint8_t *)r.entry, (int32_t)r.scheme_len },
                                               { (const uint8_t *)r.id, (int32_t)r.id_len } });

@@ -206,11 +206,9 @@ bool auth_file_is_meant(const char *option)
 /* The path may be the login itself, as in auth_file=digest:USER:PASSWORD. */
 static char *describe_open_failure(const char *path, int err)
 {
-    if (err != -ENOENT || path[strcspn(path, ":/")] != ':') {
-        return xasprintf("%s: %s", path, strerror(-err));
-    }
-    char *shown = redact_value(path);
-    char *error = xasprintf("%s: no such file; " AUTH_FILE_ADVICE, shown);
+    char *shown = err == -EACCES ? xstrdup(path) : redact_secret_path(path);
+    char *error = xasprintf("%s: %s%s", shown, strerror(-err),
+                            strcmp(shown, path) != 0 ? "; " AUTH_FILE_ADVICE : "");
     free(shown);
     return error;
 }

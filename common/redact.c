@@ -32,3 +32,11 @@ char *redact_path(const char *path)
 {
     return path[strcspn(path, ":/")] == ':' ? redact_value(path) : xstrdup(path);
 }
+
+char *redact_secret_path(const char *path)
+{
+    if (path[strspn(path, ".")] == '/') {
+        return xstrdup(path);
+    }
+    return xasprintf("%.1s...", path);
+}

@@ -18,4 +18,8 @@ char *redact_unknown(const char *word, bool is_typo);
 /* Works like redact_value for the name of a missing file, if it looks like USER:PASSWORD. */
 char *redact_path(const char *path);
 
+/* Returns what may be shown of the name of a missing file that should hold a password. Unless the
+ * name begins with /, ./ or ../, it may be the password itself. The caller frees the result. */
+char *redact_secret_path(const char *path);
+
 #endif

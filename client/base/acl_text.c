@@ -15,12 +15,12 @@ enum { LINE_EXTRA_BYTES = 3 };
 static const char escaped_suffix[] = ".escaped";
 static const char unescaped[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-/* Returns true if the reader finds exactly this id in the line. */
+/* Returns true if the reader accepts the line from a user, and finds exactly this id in it. */
 static bool is_read_back(const char *line, size_t len, const char *id)
 {
     struct acl_reader r;
     acl_reader_init(&r, line, len);
-    return acl_reader_next(&r) == 1 && r.entry_len == len - 1 && r.id_len == strlen(id);
+    return acl_reader_next_given(&r) == 1 && r.entry_len == len - 1 && r.id_len == strlen(id);
 }
 
 static bool print_entry(const struct ACL *entry, struct buf *out)
@@ -113,9 +113,7 @@ int acl_parse(const char *text, size_t len, struct ACL_vector *out)
     for (int status; (status = acl_reader_next(&r)) != 0; acl.count++) {
         int err = status < 0 ? -EINVAL : make_room(&acl);
         if (!err) {
-            /* Servers ignore the id of auth, where users of zkCli often write USER:PASSWORD. */
-            size_t id_len = strncmp(r.entry, "auth:", 5) == 0 ? 0 : r.id_len;
-            err = entry_init(&acl.data[acl.count], r.entry, r.scheme_len, r.id, id_len, r.perms);
+            err = entry_init(&acl.data[acl.count], r.entry, r.scheme_len, r.id, r.id_len, r.perms);
         }
         if (err) {
             acl_free(&acl);

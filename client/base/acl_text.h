@@ -5,8 +5,9 @@
 /*
  * Converts between libzookeeper's ACLs and text, whose syntax is in common/proto/acl_reader.h. Pure.
  *
- * Servers accept ids that this syntax cannot express, such as one with a line break. Such an entry
- * is written as `SCHEME.escaped:ID:PERMS`, with %NN for each byte of ID that is no letter or digit.
+ * Servers accept ids that this syntax cannot express, such as one with a line break, or a digest
+ * that looks like a password. Such an entry is written as `SCHEME.escaped:ID:PERMS`, with %NN for
+ * each byte of ID that is no letter or digit.
  */
 #include <stddef.h>
 #include <zookeeper/zookeeper.h>

@@ -134,6 +134,9 @@ static int parse_entry(struct acl_reader *r)
     if (starts_with(r->entry, end, "sasl:") && !is_one_name(r->id, r->id_len)) {
         return fail(r, ACL_FAULT_SASL_NAME);
     }
+    if (starts_with(r->entry, end, "auth:")) {
+        r->id_len = 0; /* servers ignore it, and users of zkCli often write USER:PASSWORD there */
+    }
     r->count++;
     return 1;
 }
@@ -168,6 +171,46 @@ int acl_reader_next(struct acl_reader *r)
     return r->count > 0 ? 0 : fail(r, ACL_FAULT_EMPTY);
 }
 
+/* Returns true for the base64 of a digest that a server's digestAlg can name: MD5, SHA-1, SHA-2 or
+ * SHA-3. */
+static bool is_hash(const char *at, const char *end)
+{
+    static const size_t sizes[] = { 16, 20, 28, 32, 48, 64 };
+    const char *padding =
+        skip(at, end, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        if ((size_t)(padding - at) == (sizes[i] * 4 + 2) / 3 &&
+            (size_t)(end - padding) == (3 - sizes[i] % 3) % 3) {
+            return skip(padding, end, "=") == end;
+        }
+    }
+    return false;
+}
+
+bool acl_reader_is_masked(const struct acl_reader *r)
+{
+    const char *end = r->id + r->id_len;
+    const char *colon = memchr(r->id, ':', r->id_len);
+    return starts_with(r->entry, end, "digest:") && colon && end - colon == 2 && colon[1] == 'x';
+}
+
+bool acl_reader_has_password(const struct acl_reader *r)
+{
+    const char *end = r->id + r->id_len;
+    const char *colon = memchr(r->id, ':', r->id_len);
+    if (!starts_with(r->entry, end, "digest:")) {
+        return starts_with(r->entry, end, "sasl:") && colon;
+    }
+    bool is_metadata = r->perms == 0 && starts_with(r->id, end, "zkfs");
+    return !is_metadata && !acl_reader_is_masked(r) && !(colon && is_hash(colon + 1, end));
+}
+
+int acl_reader_next_given(struct acl_reader *r)
+{
+    int status = acl_reader_next(r);
+    return status > 0 && acl_reader_has_password(r) ? fail(r, ACL_FAULT_PASSWORD) : status;
+}
+
 const char *acl_fault_text(enum acl_fault fault)
 {
     static const char *const texts[] = {
@@ -178,6 +221,8 @@ const char *acl_fault_text(enum acl_fault fault)
         [ACL_FAULT_SEPARATOR] =
             "the id contains another entry; write scheme:id:perms,scheme:id:perms",
         [ACL_FAULT_SASL_NAME] = "a sasl id is one name, without quotes or surrounding spaces",
+        [ACL_FAULT_PASSWORD] = "expected digest:USER:HASH:PERMS, with a hash and not the password, "
+                               "or sasl:USER:PERMS; auth::PERMS names your own login",
     };
     return texts[fault];
 }
@@ -188,7 +233,7 @@ const char *acl_find_fault(const char *text, size_t len, int *line)
     int status = 1;
     acl_reader_init(&r, text, len);
     while (status > 0) {
-        status = acl_reader_next(&r);
+        status = acl_reader_next_given(&r);
     }
     *line = r.line;
     return status < 0 ? acl_fault_text(r.fault) : NULL;

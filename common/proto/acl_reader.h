@@ -15,6 +15,7 @@
  * The audit log also uses acl_perms_format. This module is pure (it does no I/O), and allocates no
  * memory.
  */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,6 +26,7 @@ enum acl_fault {
     ACL_FAULT_PERMS,
     ACL_FAULT_SEPARATOR,
     ACL_FAULT_SASL_NAME,
+    ACL_FAULT_PASSWORD,
 };
 
 struct acl_reader {
@@ -48,10 +50,17 @@ void acl_reader_init(struct acl_reader *r, const char *text, size_t len);
 /* Parses the next entry. Returns 1 if there is an entry, 0 at the end of the text, or -1 on an
  * error, which r->fault and r->line describe. A text without any entries is an error. */
 int acl_reader_next(struct acl_reader *r);
+/* Works like acl_reader_next for a text from a user, in which a password is an error too. A server
+ * would store it in clear, in an entry that admits nobody. */
+int acl_reader_next_given(struct acl_reader *r);
+/* Returns true if the current entry seems to have a password in its id. */
+bool acl_reader_has_password(const struct acl_reader *r);
+/* Returns true if the current entry is a digest whose hash a server has hidden. */
+bool acl_reader_is_masked(const struct acl_reader *r);
 /* Returns the error message for fault, as a constant string. */
 const char *acl_fault_text(enum acl_fault fault);
-/* Validates an ACL text. Returns NULL if it is valid. Otherwise returns a constant message for the
- * first error, and sets *line to the line of that error. */
+/* Validates an ACL from a user. Returns NULL if it is valid. Otherwise returns a constant message for
+ * the first error, and sets *line to the line of that error. */
 const char *acl_find_fault(const char *text, size_t len, int *line);
 
 enum { ACL_PERMS_BYTES = 6 };

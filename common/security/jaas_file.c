@@ -19,7 +19,7 @@ int jaas_file_read(const char *path, const char *section, struct jaas_file *out,
     ssize_t len = f.text ? text_file_read(path, f.text, f.size) : -errno;
     int status = -1;
     if (len < 0) {
-        char *shown = redact_path(path);
+        char *shown = redact_secret_path(path);
         *error = xasprintf("%s: %s", shown, text_file_error(len));
         free(shown);
     } else {

@@ -58,34 +58,13 @@ static const char *find_id_fault(const struct acl_reader *r)
     return fault;
 }
 
-/* Whether the text is the base64 of a digest that a server's digestAlg can name: MD5, SHA-1,
- * SHA-2 or SHA-3. */
-static bool is_hash(const char *text)
-{
-    static const size_t sizes[] = { 16, 20, 28, 32, 48, 64 };
-    size_t digits =
-        strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
-    size_t padding = strspn(text + digits, "=");
-    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
-        if (digits == (sizes[i] * 4 + 2) / 3 && padding == (3 - sizes[i] % 3) % 3) {
-            return text[digits + padding] == '\0';
-        }
-    }
-    return false;
-}
-
 /* Whether the entry seems to be or contain USER:PASSWORD. A generated password can look like a
- * hash, so the mount's own are compared too. The id of an auth entry is not sent. */
+ * hash, so the mount's own are compared too. */
 static bool has_password(const struct acl_reader *r, const struct auth_list *auths)
 {
-    if (strncmp(r->entry, "auth:", 5) == 0) {
-        return false;
-    }
     char *name = xstrndup(r->entry, r->scheme_len + 1 + r->id_len);
     const char *id = name + r->scheme_len + 1;
-    const char *colon = strchr(id, ':');
-    bool is_found = (strncmp(name, "digest:", 7) == 0 && (!colon || !is_hash(colon + 1))) ||
-                    (strncmp(name, "sasl:", 5) == 0 && colon);
+    bool is_found = acl_reader_has_password(r) || acl_reader_is_masked(r);
     for (size_t i = 0; !is_found && i < auths->count; i++) {
         const char *credentials = auths->entry[i].credentials;
         is_found = strchr(credentials, ':') &&
@@ -118,7 +97,7 @@ int acl_option_check(const char *acl, const struct security *s, char **error)
     }
     if (status < 0) {
         char *entry = xstrndup(r.entry, r.entry_len);
-        char *shown = redact_value(entry);
+        char *shown = redact_unknown(entry, false);
         *error = xasprintf("acl=%s: %s", shown, acl_fault_text(r.fault));
         free(shown);
         free(entry);

@@ -92,6 +92,9 @@ static error_t parse_option(int key, char *arg, struct argp_state *state)
         if (state->arg_num > 1) {
             argp_error(state, "too many arguments");
         }
+        if (strchr(arg, '@')) { /* which may follow a password */
+            argp_error(state, "expected HOST:PORT; give a login with -o auth_file=FILE");
+        }
         options->addresses[state->arg_num] = arg;
         return 0;
     case ARGP_KEY_END:

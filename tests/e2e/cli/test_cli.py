@@ -316,9 +316,13 @@ def test_refusals_repeat_no_password(zkcli):
     assert status != OK and "auth=...: expected HOST" in err
     status, _, err = zkcli("ls", f"--auth={login}", "/")
     assert status != OK and "Unrecognized option: --auth=..." in err
-    for words in ["addauth", login], [login]:
-        status, _, err = zkcli(*words)
-        assert status != OK and "digest:..." in err and "hunter2" not in err, words
+    status, _, err = zkcli(login)
+    assert status != OK and "digest:..." in err and "hunter2" not in err
+    for words in [login], ["bob:hunter2"], ["hunter2"], ["bob:hunter2", "digest"]:
+        assert zkcli("addauth", *words)[::2] == (MISUSED, "expected addauth SCHEME AUTH, such as addauth digest USER:PASSWORD\n")
+    for words in ["create", "/p", "x"], ["setAcl", "/"], ["cp", "/zookeeper/quota", "/p", "-acl"]:
+        status, _, err = zkcli(*words, f"{login}:cdrwa")
+        assert status != OK and "with a hash and not the password" in err and "hunter2" not in err, words
 
 
 def test_missing_chroot_is_named(zkcli, zkserver):

@@ -156,10 +156,14 @@ def test_no_program_repeats_a_misplaced_password(bench):
     bench.path("zoo.cfg").write_text(f"dataDir={bench.path('data')}\nclientPort=1\nhunter2\n")
     bench.path("mnt").mkdir()
     for program, lines in {
-        "zkserver": ["--password=hunter2", "hunter2", "check --password=hunter2", "txnlog hunter2", "check ./zoo.cfg"],
+        "zkserver": ["--password=hunter2", "hunter2", "check --password=hunter2", "txnlog hunter2", "check ./zoo.cfg",
+                     "verify bob:hunter2@127.0.0.1:1 127.0.0.1:1"],
         "zkcli": ["-phunter2", "hunter2", "-o hunter2 ls /", "-o hunter2== ls /", "ls -phunter2 /", "setAcl / bob:hunter2",
-                  "-o jaas=bob:hunter2 ls /", "-client-configuration bob:hunter2 ls /"],
-        "zkfs": ["-phunter2 127.0.0.1:1 mnt", "127.0.0.1:1 mnt -o hunter2", "127.0.0.1:1 mnt -o tls,tls_cert=bob:hunter2"],
+                  "-o jaas=bob:hunter2 ls /", "-client-configuration bob:hunter2 ls /", "-o auth_file=hunter2 ls /",
+                  "-o jaas=hunter2 ls /", "setAcl / hunter2", "setAcl / digest:bob:hunter2:r;world:anyone:r"],
+        "zkfs": ["-phunter2 127.0.0.1:1 mnt", "127.0.0.1:1 mnt -o hunter2", "127.0.0.1:1 mnt -o tls,tls_cert=bob:hunter2",
+                 "127.0.0.1:1 mnt -o acl=hunter2", "127.0.0.1:1 mnt -o auth_file=hunter2",
+                 "127.0.0.1:1 mnt -o tls,tls_cert=a.pem,tls_password_file=hunter2"],
         "zkfsctl": ["-phunter2", "status -phunter2 mnt", "wait x hunter2 hunter2 --group g"],
     }.items():
         for line in lines:

@@ -59,7 +59,7 @@ def test_kerberos(bench, new_server, realm):
 @pytest.mark.parametrize("options, error", [
     ("tsl", "-o tsl: there is no such option"),
     ("tls_ca=ca.pem", "need the option tls"),
-    ("auth_file=missing", "missing: No such file"),
+    ("auth_file=./missing", "./missing: No such file"),
 ])
 def test_invalid_options(bench, new_server, options, error):
     server = new_server("zkserver").start()

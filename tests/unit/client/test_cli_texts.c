@@ -20,12 +20,12 @@ static void test_acl_entries(void **state)
     (void)state;
     struct ACL_vector acl;
     char perms[6];
-    assert_null(acl_argument_parse("world:anyone:r,digest:u:x+/=:cdrwa,ip:fe80::1:", &acl));
+    assert_null(acl_argument_parse("world:anyone:r,digest:u:x:cdrwa,ip:fe80::1:", &acl));
     assert_int_equal(acl.count, 3);
     assert_string_equal(acl.data[0].id.scheme, "world");
     assert_string_equal(acl.data[0].id.id, "anyone");
     assert_string_equal(acl_perms_format(acl.data[0].perms, perms), "r");
-    assert_string_equal(acl.data[1].id.id, "u:x+/=");
+    assert_string_equal(acl.data[1].id.id, "u:x");
     assert_string_equal(acl_perms_format(acl.data[1].perms, perms), "cdrwa");
     assert_string_equal(acl.data[2].id.id, "fe80::1");
     assert_int_equal(acl.data[2].perms, 0);
@@ -44,7 +44,7 @@ static void test_no_part_of_a_wrong_acl_is_taken(void **state)
         { "", "expected scheme:id:perms, but there is no entry" },
         { "world:anyone", "world:anyone does not have the form scheme:id:perm" },
         { "world:anyone:r,b", "b does not have the form scheme:id:perm" },
-        { "sasl:a,b:r", "sasl:a,b:r: a sasl id is one name, without quotes or surrounding spaces" },
+        { "sasl:a,b:r", "sasl:...: a sasl id is one name, without quotes or surrounding spaces" },
         { "world:anyone:rx", "Unknown perm type: x" },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -25,7 +25,8 @@ static void test_text_comes_back(void **state)
         { "world:anyone:r\n", "world:anyone:r\n" },
         { "world:anyone:awrdc\nauth::r", "world:anyone:cdrwa\nauth::r\n" },
         { "\n\nip:10.0.0.0/8:rw\n\n", "ip:10.0.0.0/8:rw\n" },
-        { "digest:bob:uFbV+/==:cd", "digest:bob:uFbV+/==:cd\n" },
+        { "digest:bob:uFbV+/uFbV+/uFbV+/uFbV==:cd", "digest:bob:uFbV+/uFbV+/uFbV+/uFbV==:cd\n" },
+        { "digest:bob:no-hash:r", "digest.escaped:bob%3Ano%2Dhash:r\n" },
         { "ip:::1:r", "ip:::1:r\n" },
         { "auth:bob:secret:rw", "auth::rw\n" },
         { "x509:CN=a,O=b:r", "x509:CN=a,O=b:r\n" },
@@ -34,7 +35,7 @@ static void test_text_comes_back(void **state)
         { "ip:::1:r, auth::a,", "ip:::1:r\nauth::a\n" },
         { "x509:CN=a:r, O=b:r,x509:CN=c,O=d:w", "x509:CN=a:r, O=b:r\nx509:CN=c,O=d:w\n" },
         { "x509:CN=a:r\\,world:anyone:r", "x509:CN=a:r\\,world:anyone:r\n" },
-        { "digest:Doe, J:hash:r", "digest:Doe, J:hash:r\n" },
+        { "digest:Doe, J:x:r", "digest:Doe, J:x:r\n" },
         { "\xef\xbb\xbf# a:b:c,d\r\n sasl:a:r \r\n\tsasl:b:w\rsasl:c:a",
           "sasl:a:r\nsasl:b:w\nsasl:c:a\n" },
         { "", NULL },
@@ -78,6 +79,8 @@ static void test_faults_have_line_and_cause(void **state)
         { "sasl:alice:cdrwa;world:anyone:r", 1, ACL_FAULT_SEPARATOR },
         { "sasl:alice:cdrwa sasl:bob:r", 1, ACL_FAULT_SEPARATOR },
         { "sasl:alice,world:anyone:r", 1, ACL_FAULT_SEPARATOR },
+        { "auth::r\ndigest:bob:secret:r", 2, ACL_FAULT_PASSWORD },
+        { "sasl:bob:secret:r", 1, ACL_FAULT_PASSWORD },
         { "sasl:alice,bob:r", 1, ACL_FAULT_SASL_NAME },
         { "sasl: alice:r", 1, ACL_FAULT_SASL_NAME },
     };
@@ -104,7 +107,7 @@ static void test_copies_are_equal(void **state)
     struct ACL_vector a;
     struct ACL_vector copy;
     struct buf text = BUF_EMPTY;
-    const char two[] = "digest:bob:hash:r\nworld:anyone:w\n";
+    const char two[] = "digest:bob:x:r\nworld:anyone:w\n";
     assert_int_equal(acl_parse(two, strlen(two), &a), 0);
     assert_int_equal(acl_copy(&a, &copy), 0);
     acl_free(&a);
@@ -120,7 +123,7 @@ static void test_each_allocation_may_fail(void **state)
     (void)state;
     struct ACL_vector acl;
     struct ACL_vector copy;
-    const char two[] = "digest:bob:hash:r\nworld:anyone:w\n";
+    const char two[] = "digest:bob:x:r\nworld:anyone:w\n";
     int64_t nth = 1;
     for (int err = -ENOMEM; err; nth++) {
         alloc_fault_set(nth);
