@@ -7,7 +7,6 @@
 
 #include <fuse_lowlevel.h>
 
-#include "common/proto/acl_reader.h"
 #include "common/buf.h"
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
@@ -149,14 +148,8 @@ static int parse_written(struct core *core, const struct handle *h, struct ACL_v
         buf_append(&text, h->value->bytes, old_len);
     }
     buf_append(&text, h->draft.data, h->draft.len);
-    int err = -acl_parse((const char *)buf_head(&text), buf_readable(&text), out);
-    if (err == EINVAL) {
-        int line;
-        const char *fault =
-            acl_find_fault((const char *)buf_head(&text), buf_readable(&text), &line);
-        action_log(core, LOG_WARN, "acl", "cannot set the ACL path=%s line=%d: %s", h->inode->path,
-                   line, fault);
-    }
+    int err = commit_acl_parse(core, h->inode->path, (const char *)buf_head(&text),
+                               buf_readable(&text), out);
     buf_fini(&text);
     return err;
 }

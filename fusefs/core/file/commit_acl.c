@@ -6,6 +6,7 @@
 
 #include "client/base/acl_metadata.h"
 #include "common/log.h"
+#include "common/proto/acl_reader.h"
 #include "common/xalloc.h"
 #include "client/base/acl_text.h"
 #include "client/base/ensemble.h"
@@ -35,6 +36,18 @@ struct acl_write {
     void (*done)(void *arg, int err);
     void *arg;
 };
+
+int commit_acl_parse(struct core *core, const char *path, const char *text, size_t len,
+                     struct ACL_vector *out)
+{
+    int line;
+    const char *fault = acl_find_fault(text, len, &line);
+    if (fault) {
+        action_log(core, LOG_WARN, "acl", "cannot set the ACL path=%s line=%d: %s", path, line,
+                   fault);
+    }
+    return fault ? EINVAL : -acl_parse(text, len, out);
+}
 
 int commit_acl_refuse_masked(struct core *core, const char *path)
 {

@@ -8,6 +8,7 @@
  * The znode keeps its metadata, unless the mount lacks the option posix and the new ACL has some.
  */
 #include <stdbool.h>
+#include <stddef.h>
 
 struct ACL_vector;
 struct core;
@@ -26,6 +27,10 @@ typedef int (*commit_acl_edit_fn)(void *arg, const struct zkc_result *now, struc
 /* Like commit_acl without announces, for an ACL that depends on the present one. edit is called again after a conflict. */
 void commit_acl_edit(struct core *core, struct inode *inode, commit_acl_edit_fn edit,
                      struct request *requester, void (*done)(void *arg, int err), void *arg);
+
+/* Parses an ACL that a user has given for the path. Returns 0, ENOMEM, or EINVAL after logging why. */
+int commit_acl_parse(struct core *core, const char *path, const char *text, size_t len,
+                     struct ACL_vector *out);
 
 /* Logs that an ACL with masked digests is not set, which would lock those users out. Returns the errno. */
 int commit_acl_refuse_masked(struct core *core, const char *path);

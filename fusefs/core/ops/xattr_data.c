@@ -117,6 +117,8 @@ void xattr_data_set(struct request *r, const struct op *op, struct inode *dir)
     } else if (v && v->len == op->size && memcmp(v->bytes, bytes, v->len) == 0) {
         /* Skip writing unchanged data, so that a repeated restore triggers no watch. */
         reply_err(r, 0);
+    } else if (xattr_acl_refuses_data(r, dir)) {
+        reply_err(r, EACCES);
     } else {
         struct data_write *w = request_keep(r, sizeof(*w), REQUEST_CHANGES);
         if (w) {

@@ -95,18 +95,6 @@ def test_list_removes_a_file_that_landlock_protects(bench, mount, zk):
     assert not zk.exists("/f")
 
 
-def test_cp_stores_a_copy_before_its_acl(mount, zk):
-    """These are the calls of cp -a, whose futimens stores the contents."""
-    private = [make_acl("ip", "127.0.0.1", all=True)]
-    zk.create("/f", b"secret", acl=private)
-    with open(mount / "copy", "xb", buffering=0) as copy:
-        copy.write(b"secret")
-        os.utime(copy.fileno(), (1, 1))
-        assert zk.get("/copy")[0] == b"secret" and zk.get_acls("/copy")[0] == OPEN_ACL_UNSAFE
-        os.setxattr(copy.fileno(), "user.zk.acl", os.getxattr(mount / "f", "user.zk.acl"))
-    assert zk.get_acls("/copy")[0] == private
-
-
 def test_lease_swallows_the_event_of_a_remote_change(new_mount, zk):
     zk.create("/f", b"old")
     mount = new_mount()

@@ -81,9 +81,10 @@ def test_default_deployment_keeps_a_key_from_the_users_of_another_host(tmp_path,
     """The mounts have no login here, so publish needs --expose for the open ACL."""
     here, there = (new_mount(name, options=options) for name, options in zip(("here", "there"), find_options(tmp_path)))
     shell(here, "cp $TEXT public; umask 077; printf secret >written; $ZKFSCTL publish --expose --mode 600 $KEY published")
-    member = as_user(1001, GROUP)
-    assert [reads(there, name, member) for name in ("public", "written", "published")] == ["text", "", ""]
-    assert there.read("written") == there.read("published") == b"secret"
+    shell(here, "umask 077; cp $KEY copied; printf secret | $ZKFSCTL publish - piped; cat $KEY >f.tmp; mv f.tmp renamed")
+    member, keys = as_user(1001, GROUP), ("written", "published", "copied", "piped", "renamed")
+    assert [reads(there, name, member) for name in ("public", *keys)] == ["text", *[""] * len(keys)]
+    assert {there.read(name) for name in keys} == {b"secret"}
 
 
 def test_default_mount_stores_a_chmod_that_hides_a_file(new_mount, zk, shell, reads):
@@ -108,6 +109,16 @@ def test_order_of_chmod_and_chown_does_not_matter(new_mount, zk, shell):
     user = ["setpriv", "--reuid=1002", "--regid=1002", f"--groups={GROUP}"]
     shell(mount, "install -m 600 $TEXT c; chgrp 1002 c; chmod 640 c; perl -i -pe s/t/T/ c", user)
     assert stored(zk, "/c") == (0o640, 1002, 1002)
+
+
+def test_user_makes_a_public_file_private_after_creating_it(new_mount, zk, shell):
+    mount, user = new_mount(options=["allow_other", f"gid={GROUP}", "umask=007"]), as_user(1002, GROUP)
+    shell(mount, "touch a; chmod 600 a; cat $TEXT >b.tmp; chmod 600 b.tmp; mv b.tmp b; cp $TEXT c; chmod 644 c; chmod 600 c", user)
+    shell(mount, "mkdir d; chmod 700 d; cat $TEXT >e; cp $TEXT f", user)
+    assert [stored(zk, f"/{name}") for name in "abcde"] == [*[(0o600, 1002, GROUP)] * 3, (0o700, 1002, GROUP), None]
+    shell(mount, "! chmod 600 e", as_user(1001, GROUP))
+    shell(mount, "chmod 600 e; chown 1002 f; chmod 600 f")
+    assert (stored(zk, "/e"), stored(zk, "/f")) == ((0o600, 0, GROUP), (0o600, 1002, GROUP)), "other hosts have shown e as root's"
 
 
 def test_chown_does_not_bring_back_a_mode_that_another_host_has_removed(new_mount, zk, shell):
@@ -212,12 +223,11 @@ def test_rename_that_cannot_set_the_mode_stores_nothing(new_mount, zk, shell):
 
 
 def test_watcher_hears_again_when_a_file_gains_readers(new_mount):
-    """These are the calls of cp -p."""
     here, there = new_mount("here", options=["allow_other"]), new_mount("there", options=["allow_other"])
     watcher = there.watch("", events=["close_write"])
     with open(os.open(here / "f", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb", buffering=0) as file:
         file.write(b"text")
-        os.utime(file.fileno(), (1, 1))
+        os.fsync(file)
         wait_for("the contents arrive", lambda: (there / "f").exists() and there.read("f") == b"text")
         there.sync()
         early = len(watcher.of("f", "CLOSE_WRITE"))

@@ -185,6 +185,14 @@ def test_a_time_that_is_set_before_close_is_that_of_what_was_written(mount, zk):
     assert zk.get("/f")[0] == b"value"
 
 
+def test_a_write_ends_the_time_that_was_set_before_it(mount):
+    with open(mount / "f", "xb", buffering=0) as file:
+        file.write(b"one")
+        os.utime(file.fileno(), OLD)
+        os.pwrite(file.fileno(), b"two", 0)
+    assert os.stat(mount / "f").st_mtime != OLD[1]
+
+
 def test_rsync_and_tar_find_nothing_to_do_the_second_time(bench, mount):
     source = bench.path("source")
     (source / "sub/deep").mkdir(parents=True)
