@@ -22,8 +22,17 @@ struct entry {
 
 /* ---- --ignore -------------------------------------------------------------------------------- */
 
+/* The programs now prevent what these findings reported, but scripts may still name them. */
+static const char *const retired_names[] = { "ignored-modes", "serves-alone", "loose-membership",
+                                             "empty-start" };
+
 static char *ignore_one(struct findings_checks *checks, const char *name)
 {
+    for (size_t i = 0; i < sizeof(retired_names) / sizeof(retired_names[0]); i++) {
+        if (strcmp(name, retired_names[i]) == 0) {
+            return NULL;
+        }
+    }
     struct spelling s = { .typed = name };
     for (unsigned i = 0; i < checks->count; i++) {
         if (strcmp(name, checks->names[i]) == 0) {

@@ -29,9 +29,6 @@ const char *const check_names[CHECK_COUNT] = {
     [CHECK_EXPIRING_CERTIFICATE] = "expiring-certificate",
     [CHECK_LOCAL_CLIENTS_ONLY] = "local-clients-only",
     [CHECK_CONFIG_WARNING] = "config-warning",
-    [CHECK_SERVES_ALONE] = "serves-alone",
-    [CHECK_LOOSE_MEMBERSHIP] = "loose-membership",
-    [CHECK_EMPTY_START] = "empty-start",
 };
 
 /* ---- members --------------------------------------------------------------------------------- */

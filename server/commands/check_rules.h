@@ -26,10 +26,6 @@ enum check {
     CHECK_EXPIRING_CERTIFICATE,
     CHECK_LOCAL_CLIENTS_ONLY,
     CHECK_CONFIG_WARNING,
-    /* These are never reported, because the server itself prevents them. --ignore accepts them. */
-    CHECK_SERVES_ALONE,
-    CHECK_LOOSE_MEMBERSHIP,
-    CHECK_EMPTY_START,
     CHECK_COUNT,
 };
 

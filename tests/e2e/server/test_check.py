@@ -384,7 +384,7 @@ def test_output_and_exit_status(check, config):
 
 def test_manual_and_completion_have_every_name(bench):
     error = bench.run([ZKSERVER, "check", "--ignore=?"], check=False).stderr
-    names = [name for name in re.search(r"the names are (.*)", error)[1].split(", ") if name not in NEVER_REPORTED]
+    names = re.search(r"the names are (.*)", error)[1].split(", ")
     section = (REPO / "docs/man/zkserver.8").read_text().split(".Sh CHECK")[1].split(".Sh ")[0]
     assert re.findall(r"^\.It Sy (\S+)", section, re.M) == names
     script = f'. {REPO}/completions/zkserver; COMP_WORDS=(zkserver check --ignore ""); COMP_CWORD=3; '
