@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "common/buf.h"
-#include "common/number.h"
+#include "common/sequence_number.h"
 #include "common/xalloc.h"
 #include "fusefs/core/base/name.h"
 
-enum { NUMBER_LEN = 10, UUID_LEN = 36, LOCK_NAME_LEN_MIN = 50 };
+enum { UUID_LEN = 36, LOCK_NAME_LEN_MIN = 50 };
 
 static const char queue_prefix[] = ".zklock.";
 static const char curator_prefix[] = "_c_";
@@ -52,20 +52,6 @@ static bool parse_guid(const char *s, size_t len, char out[LOCK_GUID_SIZE])
     return true;
 }
 
-/* The server prints "%010d": a counter that has wrapped around has a sign among its ten characters. */
-bool lock_name_parse_number(const char *s, int32_t *out)
-{
-    const char *digits = *s == '-' ? s + 1 : s;
-    size_t len = strlen(s);
-    int64_t number;
-    if (len < NUMBER_LEN || len > NUMBER_LEN + 1 || *digits < '0' || *digits > '9' ||
-        !number_parse(s, 10, INT32_MIN, INT32_MAX, &number)) {
-        return false;
-    }
-    *out = (int32_t)number;
-    return true;
-}
-
 static bool parse_form(const char *name, enum lock_form form, enum lock_mode mode,
                        struct lock_entry *out)
 {
@@ -84,7 +70,7 @@ static bool parse_form(const char *name, enum lock_form form, enum lock_mode mod
     out->form = form;
     out->mode = mode;
     return parse_guid(name + prefix_len, guid_len, out->guid) &&
-           lock_name_parse_number(name + fixed_len, &out->number);
+           sequence_number_parse(name + fixed_len, &out->number);
 }
 
 bool lock_name_parse(const char *name, struct lock_entry *out)

@@ -64,7 +64,4 @@ bool lock_name_is_hidden(const char *name);
 /* Whether the name is that of a file's queue. */
 bool lock_name_is_queue(const char *name);
 
-/* Parses the sequence number that a server has appended to a name. Returns false if s is none. */
-bool lock_name_parse_number(const char *s, int32_t *out);
-
 #endif

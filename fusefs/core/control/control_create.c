@@ -6,6 +6,7 @@
 
 #include "common/assert.h"
 #include "common/log.h"
+#include "common/sequence_number.h"
 #include "common/try_alloc.h"
 #include "common/xalloc.h"
 #include "client/base/ensemble.h"
@@ -245,7 +246,7 @@ static bool has_sequence_number(const char *name, const char *prefix)
     size_t len = strlen(prefix);
     int32_t number;
     /* An eleventh digit belongs to a longer prefix. */
-    return strncmp(name, prefix, len) == 0 && lock_name_parse_number(name + len, &number) &&
+    return strncmp(name, prefix, len) == 0 && sequence_number_parse(name + len, &number) &&
            (number < 0 || strlen(name + len) == 10);
 }
 
