@@ -2,7 +2,6 @@
 #include "ctl/publish/old_copies.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -104,7 +103,7 @@ static int restrict_entry(struct pass *p, const char *path, const struct protect
 static int restrict_copy(struct pass *p, int64_t number)
 {
     struct dir_value copy = { 0 };
-    char *top = number ? xasprintf("%s/%" PRId64, p->h->dir, number) : xstrdup(p->h->log);
+    char *top = number ? history_path_of_copy(p->h, number) : xstrdup(p->h->log);
     int err = read_permissions(p, top, number && p->h->directory, &copy);
     for (size_t i = 0; i < copy.count && !err; i++) {
         const struct dir_entry *e = &copy.entries[i];
