@@ -37,17 +37,24 @@ static int parse(const uint8_t *at, const uint8_t *end, int64_t *value)
     return ok ? 0 : -EBADMSG;
 }
 
-int number_file_read(const struct fsops *fs, const char *dir, const char *name, int64_t *value)
+int number_file_read_with_text(const struct fsops *fs, const char *dir, const char *name,
+                               int64_t *value, struct buf *text)
 {
-    struct buf content = BUF_EMPTY;
     char *path = fs_join(dir, name);
-    int rc = fs_read_file(fs, path, FILE_BYTES_MAX, &content);
+    int rc = fs_read_file(fs, path, FILE_BYTES_MAX, text);
     if (rc == 0) {
-        rc = parse(buf_head(&content), buf_head(&content) + buf_readable(&content), value);
+        rc = parse(buf_head(text), buf_head(text) + buf_readable(text), value);
     }
     free(path);
-    buf_fini(&content);
     return rc == -EFBIG ? -EBADMSG : rc;
+}
+
+int number_file_read(const struct fsops *fs, const char *dir, const char *name, int64_t *value)
+{
+    struct buf text = BUF_EMPTY;
+    int rc = number_file_read_with_text(fs, dir, name, value, &text);
+    buf_fini(&text);
+    return rc;
 }
 
 int number_file_write(const struct fsops *fs, const char *dir, const char *name, int64_t value)

@@ -13,6 +13,9 @@
 /* Reads the first line of dir/name, white space around it ignored. -ENOENT: no such file. -EBADMSG:
  * not a number from 0 to INT64_MAX. */
 int number_file_read(const struct fsops *fs, const char *dir, const char *name, int64_t *value);
+/* Also leaves the file's bytes in the empty buffer `text`, for a message about them. */
+int number_file_read_with_text(const struct fsops *fs, const char *dir, const char *name,
+                               int64_t *value, struct buf *text);
 /* Durable when it returns 0. A failed write leaves the old number or the new one. */
 int number_file_write(const struct fsops *fs, const char *dir, const char *name, int64_t value);
 

@@ -17,7 +17,7 @@ static bool bypasses_certificates(const struct admin *admin)
 }
 
 /* Where a login is required, a request needs a password, and a client with only that must be admitted too. */
-static bool is_admitted(const struct admin *admin, struct vec ids)
+bool admin_admits(const struct admin *admin, struct vec ids)
 {
     /* Any password proves some id, so only one that zoo.cfg names can replace a certificate. */
     if (bypasses_certificates(admin) && admin_check_login(admin, ids, VEC_NULL) != LOGIN_VERIFIED) {
@@ -38,11 +38,6 @@ static bool may_read(const struct admin *admin, struct vec ids, const struct zno
 {
     return acl_permits(admin->rt->peer->config.acl_rules, data_tree_acl(admin->rt->peer->tree, n),
                        PERM_READ, ids);
-}
-
-bool admin_admits(const struct admin *admin, struct vec ids)
-{
-    return is_admitted(admin, ids);
 }
 
 bool admin_may_list(const struct admin *admin, struct vec ids, struct slice path)
@@ -103,12 +98,12 @@ bool admin_read_znode(const struct admin *admin, struct znode_view *v)
     struct buf bytes = BUF_EMPTY;
     struct vec ids = admin_identify(admin, v->user, v->password, &bytes);
     bool is_serving = p->is_serving || p->is_read_only;
-    bool is_visible = is_serving && is_admitted(admin, ids) && path_is_valid(path);
+    bool is_visible = is_serving && admin_admits(admin, ids) && path_is_valid(path);
     const struct znode *n = is_visible ? data_tree_find(p->tree, path) : NULL;
     bool yields = false;
     v->is_editor = admin_is_editor(admin, ids);
     v->login = admin_check_login(admin, ids, n ? data_tree_acl(p->tree, n) : VEC_NULL);
-    if (!is_admitted(admin, ids)) {
+    if (!admin_admits(admin, ids)) {
         v->err = ZK_SESSION_CLOSED_REQUIRES_AUTH;
     } else if (!n) {
         v->err = ZK_NO_NODE;
