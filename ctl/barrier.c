@@ -188,9 +188,8 @@ static int arrive(struct barrier *b)
         return err;
     }
     char *path = xasprintf("%s/%s", b->o->path, b->name);
-    mode_t mask = files_adopt_mode(b->o->path);
-    b->member = mount_open_control(b->o->path, "ephemeral", b->name, O_RDWR | O_CREAT);
-    umask(mask);
+    const struct buf nothing = BUF_EMPTY;
+    b->member = mount_create_znode(b->o->path, "ephemeral", b->name, &nothing);
     err = b->member < 0 ? b->member : mount_read_number(path, "czxid", &b->arrival);
     if (b->member >= 0 && (err == -ENOENT || err == -ESTALE)) {
         err = -ECANCELED;

@@ -255,10 +255,10 @@ static int make_unless_file(const char *path, bool uses_umask)
     if (err) {
         return err;
     }
-    mode_t mask = uses_umask ? 0 : files_adopt_parent_mode(path);
-    err = mkdir(path, 0777) == 0 ? 0 : -errno;
-    if (!uses_umask) {
-        umask(mask);
+    if (uses_umask) {
+        err = mkdir(path, 0777) == 0 ? 0 : -errno;
+    } else {
+        err = files_make_shared_directory(path);
     }
     if (err) {
         return err == -EEXIST ? 0 : mount_undo_if_denied(path, err);
@@ -279,11 +279,9 @@ int mount_make_lock_file(const char *path)
     if (err || lock_dir_len != 0) {
         return err;
     }
-    mode_t mask = files_adopt_parent_mode(path);
-    int fd = open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    umask(mask);
+    int fd = files_create_shared(path, O_RDONLY | O_EXCL);
     if (fd < 0) {
-        return errno == EEXIST || errno == EISDIR ? 0 : -errno;
+        return fd == -EEXIST || fd == -EISDIR ? 0 : fd;
     }
     close(fd);
     note_made(path, true);
