@@ -2,7 +2,7 @@
 #ifndef COMMON_SEQUENCE_NUMBER_H
 #define COMMON_SEQUENCE_NUMBER_H
 
-/* Parses the number that a server appends to the name of a sequential znode. This module is pure. */
+/* Parses the number that a server appends to a sequential znode's name. This module is pure. */
 #include <stdbool.h>
 #include <stdint.h>
 

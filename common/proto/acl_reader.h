@@ -59,8 +59,8 @@ bool acl_reader_has_password(const struct acl_reader *r);
 bool acl_reader_is_masked(const struct acl_reader *r);
 /* Returns the error message for fault, as a constant string. */
 const char *acl_fault_text(enum acl_fault fault);
-/* Validates an ACL from a user. Returns NULL if it is valid. Otherwise returns a constant message for
- * the first error, and sets *line to the line of that error. */
+/* Validates an ACL from a user. Returns NULL if it is valid. Otherwise returns a constant message
+ * for the first error, and sets *line to the line of that error. */
 const char *acl_find_fault(const char *text, size_t len, int *line);
 
 enum { ACL_PERMS_BYTES = 6 };

@@ -29,14 +29,14 @@ void xattr_data_get(struct request *r, const struct op *op, struct inode *dir);
 void xattr_data_set(struct request *r, const struct op *op, struct inode *dir);
 
 /* The next four functions are defined in xattr_acl.c. */
-/* Gives the inode's znode the ACL, and replies. The caller frees the ACL, which may be left empty. */
+/* Gives the inode's znode the ACL, and replies. The caller frees what is left of the ACL. */
 void xattr_acl_set(struct request *r, struct inode *inode, struct ACL_vector *take_acl);
 /* Returns the handle through which the caller has written contents that are not stored, or NULL. */
 struct handle *xattr_acl_find_writer(const struct request *r, const struct inode *inode);
 /* Refuses a masked ACL for a file in memory, and returns the errno. */
 int xattr_acl_refuse_masked(struct core *core, struct memfile *file, const struct ACL_vector *acl);
-/* Returns true, once, if the caller has failed to give the znode a stricter, masked ACL. tar goes on
- * to write the file then, and cp -a to set a directory's data. */
+/* Returns true, once, if the caller has failed to give the znode a stricter, masked ACL. tar goes
+ * on to write the file then, and cp -a to set a directory's data. */
 bool xattr_acl_refuses_data(const struct request *r, struct inode *inode);
 
 /* An extended attribute that describes the mount or a lock. Both `get` and `set` reply to the
