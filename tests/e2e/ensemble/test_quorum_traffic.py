@@ -30,6 +30,7 @@ OURS = {f"{kind} type=N zxid=N {INFO} authinfo=null" for kind in ("FOLLOWERINFO"
 OURS |= {text.replace(" authinfo", " origin=N authinfo") for text in OURS}
 OURS.add("SNAP type=N zxid=N shared=N authinfo=null")
 OURS.add("PING type=N zxid=N learners=[{id=N, synced=N}] authinfo=null")
+OURS.add("REVALIDATE type=N zxid=N sessionId=N valid=N authinfo=null")
 OURS.add("LEADERINFO type=N zxid=N protocolVersion=N database=S authinfo=null")
 NOT_CAPTURED = {
     "leader": {
@@ -265,8 +266,9 @@ def learner_is_right(talk, learner, leader):
     assert f"LearnerInfo{{serverid={talk.learner.sid}, protocolVersion=65536," in learner[0].text
     # 0x8 says that its history has never had a user's znode, which must hold before its first epoch.
     # 0x20 says that it is in doubt, which these servers are only if they join late with an empty disk.
-    bits = 0x5 if " origin=" in learner[0].text else 0x1
-    allowed = [bits | 0x8, bits | 0x28] if learner[0].zxid == 0 else [bits, bits | 0x8]
+    # 0x40 offers the pulse, and 0x80 says that it has kept its clients since it lost a leader.
+    bits = 0x45 if " origin=" in learner[0].text else 0x41
+    allowed = [bits | more for more in ([0x8, 0x28] if learner[0].zxid == 0 else [0, 0x8, 0x80, 0x88])]
     assert any(f" understands={value:#x} " in learner[0].text for value in allowed) == (talk.learner.kind == "zkserver")
     both_ours = talk.learner.kind == talk.leader.kind == "zkserver"
     assert (' database="#database=1,' in leader[0].text) == both_ours
