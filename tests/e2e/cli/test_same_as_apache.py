@@ -120,7 +120,7 @@ getAcl /digest
 setAcl -s /later world:anyone:cdrwa
 setAcl -v 9 /later world:anyone:r
 setAcl /nope world:anyone:r
-setAcl /empty digest:user:
+setAcl /empty nosuch:user:r
 setAcl /later ip:10.0.0.1:r
 getAcl /later
 get /later
