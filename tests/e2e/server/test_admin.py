@@ -37,7 +37,7 @@ class Commands:
             script = shutil.copy(ZKSERVER_SH, folder)
             (folder / "zkEnv.sh").write_text(
                 f"ZOOCFGDIR={folder}\nZOOCFG=zoo.cfg\nZOO_LOG_DIR={folder}\nJMXDISABLE=true\n"
-                "JAVA=/usr/bin/java\nCLASSPATH=/usr/share/java/zookeeper.jar\n"
+                "JAVA=java\nCLASSPATH=/usr/share/java/zookeeper.jar\n"
             )
             self.program = ["bash", script]
             self.env = {"SERVER_JVMFLAGS": " ".join(QUICK_JVM)}

@@ -37,7 +37,7 @@ wchs""".split()
 # (docs/server/from-apache.md).
 NOT_OURS = re.compile(
     r"java|\.jdk|sun\.|jetty|jdk\.|non_mtls|reachable|wildcard|fastleader"
-    r"|file\.|line\.|path\.|native\.|user\.(lang|time)|^(os|user)\.\w+$|superDigest"
+    r"|file\.|line\.|path\.|native\.|\.encoding$|user\.(lang|time)|^(os|user)\.\w+$|superDigest"
     r"|remote_socket_address|established|packets_|requests|last_zxid"
 )
 

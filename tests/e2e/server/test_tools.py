@@ -107,7 +107,8 @@ def run_apache(folder):
     command = ["java", *QUICK_JVM, *options, "-cp", APACHE_CLASSPATH, tools, *files.values()]
     environment = {**os.environ, "LC_ALL": "C.UTF-8", "TZ": "UTC"}
     subprocess.run(command, check=True, timeout=TIMEOUT, env=environment)
-    return {name: read(f"{file}.out") for name, file in files.items()}
+    # Java puts a narrow no-break space before AM and PM, where zkserver keeps to ASCII.
+    return {name: re.sub("\u202f(?=[AP]M )", " ", read(f"{file}.out")) for name, file in files.items()}
 
 
 def read(path):
