@@ -16,8 +16,9 @@
 
 enum { CXID_MOVE = -1 };
 
-/* The line in LEADERINFO by which a leader promises to record moves. */
-#define MOVE_PROMISE "\n#moves=1"
+/* The key of the line in LEADERINFO by which a leader promises to record moves. Its field is the
+ * leader's currentEpoch before this one. */
+#define MOVE_PROMISE_KEY "\n#moves=1,"
 
 /* Whether the txn is a move, or refuses a write that came through an earlier connection. */
 static inline bool move_is_cause_of(const struct txn *txn)

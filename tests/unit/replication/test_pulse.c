@@ -308,7 +308,7 @@ static void test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirme
     hear(&f, 2, (struct notification){ STATE_LEADING, 2, 0, 9, 6, 0, SLICE_NULL });
     f.link = f.z.learner.link;
     step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.link });
-    receive_from(&f, f.link, ZAB_LEADERINFO, zxid_make(6, 0), slice_of_str(MOVE_PROMISE));
+    receive_from(&f, f.link, ZAB_LEADERINFO, zxid_make(6, 0), slice_of_str(MOVE_PROMISE_KEY "5"));
     receive(&f, ZAB_DIFF, zxid_make(5, 1));
     receive(&f, ZAB_NEWLEADER, zxid_make(6, 0));
     receive(&f, ZAB_PULSE, PULSE_BEAT);

@@ -68,6 +68,8 @@ static void hear(struct fixture *f, int64_t from, enum server_state state, int64
     tell(f, (struct zab_event){ .type = ZAB_ON_NOTIFICATION, .notification = { from, &n } });
 }
 
+#define AFTER_EPOCH_1 MOVE_PROMISE_KEY "1"
+
 static void reach_leader(struct fixture *f, int64_t epoch, const char *promise)
 {
     hear(f, 2, STATE_FOLLOWING, 3);
@@ -78,7 +80,7 @@ static void reach_leader(struct fixture *f, int64_t epoch, const char *promise)
 
 static void begin_sync(struct fixture *f, int64_t epoch)
 {
-    reach_leader(f, epoch, MOVE_PROMISE);
+    reach_leader(f, epoch, AFTER_EPOCH_1);
     receive(f, ZAB_DIFF, f->last_zxid, SLICE_NULL);
 }
 
@@ -276,7 +278,7 @@ static void test_K2_an_uncommitted_write_of_the_same_epoch_is_awaited(void **sta
     for (int round = 0; round < 2; round++) {
         int64_t committed_zxid = f->w.peer->zab.history.committed_zxid;
         lose_leader(f);
-        reach_leader(f, 1, MOVE_PROMISE);
+        reach_leader(f, 1, AFTER_EPOCH_1);
         receive(f, ZAB_DIFF, committed_zxid, SLICE_NULL);
         if (round == 0) {
             propose_set(f, f->session_id, 2, "once");
@@ -295,7 +297,7 @@ static void test_K2_a_truncated_write_is_submitted_again(void **state)
     send_set(&f->w, f->c, 2, "/a", "cut off");
     propose_set(f, f->session_id, 2, "cut off");
     lose_leader(f);
-    reach_leader(f, 2, MOVE_PROMISE);
+    reach_leader(f, 2, AFTER_EPOCH_1);
     receive(f, ZAB_TRUNC, --f->last_zxid, SLICE_NULL);
     tell(f, (struct zab_event){ .type = ZAB_ON_TRUNCATED });
     end_sync(f);
@@ -308,8 +310,21 @@ static void test_K2_a_truncated_write_is_submitted_again(void **state)
 static void test_ZAB_25_clients_go_after_a_skipped_epoch(void **state)
 {
     lose_leader(*state);
-    reach_leader(*state, 3, MOVE_PROMISE);
+    reach_leader(*state, 3, MOVE_PROMISE_KEY "2");
     expect_closed_without_answer(((struct fixture *)*state)->c);
+}
+
+/* A woken leader that is ahead makes the first winner give up. */
+static void test_ZAB_25_clients_stay_after_an_epoch_in_which_no_leader_has_served(void **state)
+{
+    struct fixture *f = *state;
+    send_set(&f->w, f->c, 2, "/a", "once");
+    expect_asked(f, "2 ");
+    lose_leader(f);
+    begin_sync(f, 3);
+    end_sync(f);
+    expect_asked(f, "2 ");
+    expect_silence(f->c);
 }
 
 static void test_ZAB_25_clients_go_under_a_leader_that_records_no_moves(void **state)
@@ -323,7 +338,7 @@ static void test_ZAB_25_clients_go_before_the_tree_is_replaced(void **state)
 {
     struct fixture *f = *state;
     lose_leader(f);
-    reach_leader(f, 2, MOVE_PROMISE);
+    reach_leader(f, 2, AFTER_EPOCH_1);
     assert_int_equal(f->c->state, CLIENT_READY);
     receive(f, ZAB_SNAP, f->last_zxid, SLICE_NULL);
     expect_closed_without_answer(f->c);
@@ -344,7 +359,7 @@ static void test_ZAB_25_clients_wait_ten_beats_after_a_closed_link(void **state)
     struct fixture *f = *state;
     lose_leader(f);
     tick(&f->w, 8 * BEAT_MS);
-    reach_leader(f, 2, MOVE_PROMISE);
+    reach_leader(f, 2, AFTER_EPOCH_1);
     tick(&f->w, 8 * BEAT_MS);
     lose_leader(f);
     assert_in_range(ms_until_closed(f), 10 * BEAT_MS, 11 * BEAT_MS);
@@ -420,7 +435,7 @@ static void test_K4_a_connection_goes_if_its_move_is_lost(void **state)
     struct client *c = ask_to_resume(f);
     grant(f, c);
     lose_leader(f);
-    reach_leader(f, 2, MOVE_PROMISE);
+    reach_leader(f, 2, AFTER_EPOCH_1);
     receive(f, ZAB_TRUNC, --f->last_zxid, SLICE_NULL);
     tell(f, (struct zab_event){ .type = ZAB_ON_TRUNCATED });
     end_sync(f);
@@ -445,7 +460,7 @@ static void test_W6_such_a_refusal_ends_a_recess(void **state)
     int64_t committed_zxid = f->last_zxid;
     propose_moved(f, 2);
     lose_leader(f);
-    reach_leader(f, 1, MOVE_PROMISE);
+    reach_leader(f, 1, AFTER_EPOCH_1);
     receive(f, ZAB_DIFF, committed_zxid, SLICE_NULL);
     end_sync(f);
     expect_closed_without_answer(f->c);
@@ -462,6 +477,7 @@ int main(void)
         TEST(test_K2_an_uncommitted_write_of_the_same_epoch_is_awaited),
         TEST(test_K2_a_truncated_write_is_submitted_again),
         TEST(test_ZAB_25_clients_go_after_a_skipped_epoch),
+        TEST(test_ZAB_25_clients_stay_after_an_epoch_in_which_no_leader_has_served),
         TEST(test_ZAB_25_clients_go_under_a_leader_that_records_no_moves),
         TEST(test_ZAB_25_clients_go_before_the_tree_is_replaced),
         TEST(test_ZAB_25_a_client_goes_whose_reconfig_is_unanswered),
