@@ -2,12 +2,9 @@
 #include "ctl/install/copy.h"
 
 #include <dirent.h>
-#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/posix_acl.h>
-#include <linux/posix_acl_xattr.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,6 +13,7 @@
 
 #include "common/xalloc.h"
 #include "ctl/base/files.h"
+#include "ctl/base/posix_acl.h"
 #include "ctl/base/program.h"
 
 enum { REMOVE_DEPTH_MAX = 128 };
@@ -45,32 +43,18 @@ static int set_owner(int fd, uid_t user, gid_t group, const struct copy_access *
     return errno == EPERM || errno == EINVAL ? -CTL_EOWNER : -errno;
 }
 
-/* Limits the owning group's entry in a POSIX ACL to the group permissions of `mode`. */
-static void limit_owning_group(char *acl, size_t len, mode_t mode)
-{
-    struct posix_acl_xattr_entry entry;
-    for (size_t at = sizeof(struct posix_acl_xattr_header); at + sizeof(entry) <= len;
-         at += sizeof(entry)) {
-        memcpy(&entry, acl + at, sizeof(entry));
-        if (le16toh(entry.e_tag) == ACL_GROUP_OBJ) {
-            entry.e_perm &= htole16((uint16_t)((mode & S_IRWXG) >> 3));
-            memcpy(acl + at, &entry, sizeof(entry));
-        }
-    }
-}
-
 /* Copies the POSIX ACL and the SELinux label. The group bits of a file with an ACL are its mask,
  * which also limits named users and groups. So if *mode lacks some of `mask`, the function takes
  * them from the owning group's entry instead, and puts them back into *mode. */
 static int copy_attributes(int fd, const char *like, mode_t mask, mode_t *mode)
 {
-    static const char *const attributes[] = { "system.posix_acl_access", "security.selinux" };
+    static const char *const attributes[] = { POSIX_ACL_ATTRIBUTE, "security.selinux" };
     char value[XATTR_SIZE_MAX];
     fremovexattr(fd, attributes[0]); /* remove any ACL that was inherited from the directory */
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
         ssize_t len = getxattr(like, attributes[i], value, sizeof(value));
         if (len > 0 && i == 0 && (mask & ~*mode)) {
-            limit_owning_group(value, (size_t)len, *mode);
+            (void)posix_acl_limit_group(value, (size_t)len, *mode);
             *mode |= mask;
         }
         if (len > 0 && fsetxattr(fd, attributes[i], value, (size_t)len, 0) != 0 &&

@@ -175,14 +175,18 @@ static void explain(const struct check *c, struct finding f, const struct dir_en
         say("%s, but %s has the mode %03o", refusal, from, mode);
         advise_on_source(f.cause, from);
     }
-    if (f.leak == LEAK_BY_MODE) {
-        advise_on_mode(limit, users.kind == limit.kind, to, access(real, F_OK) == 0);
+    bool exists = access(real, F_OK) == 0;
+    if (f.leak == LEAK_BY_MODE && !exists && c->o->access.mode >= 0 &&
+        protection_has_more_readers(find_given_limit(c), limit)) {
+        say("  to keep it secret, leave out --mode");
+    } else if (f.leak == LEAK_BY_MODE) {
+        advise_on_mode(limit, users.kind == limit.kind, to, exists);
     } else if (f.leak == LEAK_BY_UNSTORED_MODE) {
         say("  to keep it secret, publish through a mount whose umask= lets a group read, as 027 "
             "does");
         say("  if all hosts mount with this umask=, pass --expose");
     } else {
-        advise_on_acl(e, from, to, access(real, F_OK) == 0);
+        advise_on_acl(e, from, to, exists);
     }
     free(refusal);
     free(real);

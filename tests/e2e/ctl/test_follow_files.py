@@ -7,11 +7,11 @@ copy to go must therefore install the directory under a name that no other test 
 import os
 import shutil
 import signal
-import struct
 
 import pytest
 
 from harness.ctl import ZKFSCTL, await_log
+from harness.files import pack_named_reader
 from harness.waiting import wait_for
 
 FAST = ["--debounce", "0", "--settle", "0"]
@@ -330,17 +330,13 @@ def test_root_rolls_back_what_the_owner_of_the_directory_left_unverified(ctl, as
 
 
 def test_new_version_of_a_directory_keeps_the_named_readers_of_a_private_file(bench, ctl, new_mount):
-    def pack(owning_group):
-        entries = (1, 6, -1), (2, 4, 4001), (4, owning_group, -1), (16, 4, -1), (32, 0, -1)  # setfacl -m u:4001:r
-        return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
-
     mount = new_mount(options=["posix"])
     (mount / "tls").mkdir()
     mount.write("tls/key", b"one")
     (mount / "tls/key").chmod(0o600)
     assert ctl.run("follow", "--once", mount / "tls", "--to", "tls").returncode == 0
-    os.setxattr(bench.path("tls/key"), "system.posix_acl_access", pack(owning_group=4))
+    os.setxattr(bench.path("tls/key"), "system.posix_acl_access", pack_named_reader(owning_group=4))
     mount.write("tls/key", b"two")
     assert ctl.run("follow", "--once", mount / "tls", "--to", "tls").returncode == 0
     assert bench.path("tls/key").read_bytes() == b"two"
-    assert os.getxattr(bench.path("tls/key"), "system.posix_acl_access") == pack(owning_group=0)
+    assert os.getxattr(bench.path("tls/key"), "system.posix_acl_access") == pack_named_reader(owning_group=0)

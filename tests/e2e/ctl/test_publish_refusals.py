@@ -9,6 +9,7 @@ from kazoo.security import make_acl
 
 from harness import rawzk
 from harness.ctl import ZKFSCTL
+from harness.files import pack_named_reader
 from harness.publishing import files_of, make, words_of, znodes_of
 from harness.waiting import wait_for
 
@@ -292,8 +293,16 @@ def test_mode_opens_no_key_inside_a_directory(bench, ctl, closed, zk):
     source = make(bench, "source", {"main": b"1", "key": b"secret"})
     (source / "key").chmod(0o600)
     said = refusal_of(ctl, zk, source, closed / "conf", "--mode", 644)
-    assert f"but {source / 'key'} has the mode 600" in said and "--mode" not in said
+    assert f"but {source / 'key'} has the mode 600" in said and "in spite of" not in said and "leave out --mode" in said
     assert publish(ctl, source, closed / "conf", "--mode", 600) == "" and modes_of(closed / "conf/main") == [0o600]
+
+
+def test_mask_of_a_posix_acl_opens_no_key_to_the_group(bench, ctl, closed):
+    source = make(bench, "source", {"key": b"secret"})
+    os.setxattr(source / "key", "system.posix_acl_access", pack_named_reader(owning_group=0))
+    assert modes_of(source / "key") == [0o640]
+    assert publish(ctl, source / "key", closed / "key") == publish(ctl, source, closed / "conf") == ""
+    assert modes_of(closed / "key", closed / "conf/key") == [0o600] * 2
 
 
 def test_key_is_not_entrusted_to_a_mount_that_only_shows_it_as_private(bench, ctl, new_mount, closed, zk):

@@ -3,6 +3,7 @@
 import ctypes
 import os
 import stat
+import struct
 
 import pytest
 
@@ -39,3 +40,9 @@ def metadata_on_disk(folder):
     """path -> mode, owner and group."""
     found = {str(path.relative_to(folder)): path.lstat() for path in folder.rglob("*")}
     return {path: (stat.filemode(s.st_mode), s.st_uid, s.st_gid) for path, s in found.items()}
+
+
+def pack_named_reader(owning_group):
+    """Returns the POSIX ACL of `setfacl -m u:4001:r` on a file that only its owner and perhaps its group can read."""
+    entries = (1, 6, -1), (2, 4, 4001), (4, owning_group, -1), (16, 4, -1), (32, 0, -1)
+    return struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
