@@ -19,6 +19,7 @@ enum {
     NUMBER_MAX = 1 << 20,
     REFUSALS_MAX = 3,
     REFUSED_MS = 60000,
+    TOKENS_PER_MS = 1000,
     /* No less than a receipt adds to a request, including the headers of the multi. */
     STEP_BYTES = MULTI_OVERHEAD_BYTES + RECEIPT_PATH_SIZE + RECEIPT_TEXT_SIZE,
 };
@@ -54,6 +55,10 @@ static void take(struct core *core, struct draft_receipt *out)
         all->first_free++;
     }
     hold(all, all->first_free + 1);
+    if (all->last_token == 0) {
+        /* The session may have receipts of a daemon whose counter was not handed over. */
+        all->last_token = core->now.wall_ms * TOKENS_PER_MS;
+    }
     *out = (struct draft_receipt){ .number = (uint32_t)all->first_free + 1,
                                    .session_id = core->session.id,
                                    .token = ++all->last_token };
@@ -64,7 +69,7 @@ void receipt_release(struct core *core, struct draft *draft)
     struct receipts *all = core->receipts;
     if (draft->receipt.number > 0 && draft->doubt.len == 0) {
         size_t index = draft->receipt.number - 1;
-        all->slots[index].is_held = false;
+        all->slots[index].is_held = all->slots[index].is_denied;
         all->first_free = index < all->first_free ? index : all->first_free;
         draft->receipt.number = 0;
     }
@@ -88,9 +93,12 @@ static void note_refused(struct core *core, int rc)
     if (!all->has_logged) {
         all->has_logged = true;
         action_log(core, LOG_INFO, "commit",
-                   "cannot keep receipts below " PIN_ROOT " code=%d; if a reply is lost, identical "
-                   "lines from several hosts can count as one. Let this login create znodes there",
-                   rc);
+                   "cannot keep receipts below " PIN_ROOT ": %s; if a reply is lost, identical "
+                   "lines from several hosts can count as one. %s, which takes effect within "
+                   "a minute",
+                   zerror(rc),
+                   rc == ZEPHEMERALONLOCALSESSION ? "Set localSessionsUpgradingEnabled=true"
+                                                  : "Let this login create znodes there");
     }
 }
 
@@ -104,16 +112,20 @@ static void on_created(void *arg, const struct zkc_result *result)
     core->receipts->is_anonymous = core->receipts->is_anonymous || rc == ZINVALIDACL;
 }
 
-/* Any client can forge the receipts of a mount that has no identity. */
+/* A receipt is readable, so that other clients can walk the whole tree. Any client can forge the
+ * receipts of a mount that has no identity. */
 static const struct ACL_vector *choose_acl(const struct core *core)
 {
+    enum { ALL_PERMS = 31, READ_PERM = 1 }; /* libzookeeper's are no constants */
+    static const struct ACL entries[] = { { ALL_PERMS, { (char *)"auth", (char *)"" } },
+                                          { READ_PERM, { (char *)"world", (char *)"anyone" } } };
+    static const struct ACL_vector own = { 2, (struct ACL *)entries };
     bool has_identity = core->options->security.auths.count > 0 || core->identity.has_login ||
                         core->identity.subject[0];
-    return has_identity && !core->receipts->is_anonymous ? &ZOO_CREATOR_ALL_ACL
-                                                         : &ZOO_OPEN_ACL_UNSAFE;
+    return has_identity && !core->receipts->is_anonymous ? &own : &ZOO_OPEN_ACL_UNSAFE;
 }
 
-/* The create of PIN_ROOT usually fails, so it cannot share a multi with that of the receipt. */
+/* The create of PIN_ROOT usually fails, so it is a request of its own. */
 static void create(struct core *core, const char *path)
 {
     struct zkc_step step = { .type = ZKC_STEP_CREATE,
@@ -175,9 +187,10 @@ bool receipt_has_failed(struct core *core, struct receipt_use *use, const struct
         return false;
     }
     use->refusals++;
-    if (rc == ZNONODE) {
-        core->receipts->slots[use->held.number - 1].made_in = 0;
-    } else {
+    struct receipt_slot *slot = &core->receipts->slots[use->held.number - 1];
+    slot->made_in = 0;
+    slot->is_denied = rc == ZNOAUTH;
+    if (slot->is_denied && use->refusals == REFUSALS_MAX) {
         note_refused(core, rc);
     }
     return true;

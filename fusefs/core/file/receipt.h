@@ -30,6 +30,7 @@ enum { RECEIPT_PATH_SIZE = 64, RECEIPT_TEXT_SIZE = 48 };
 
 struct receipt_slot {
     bool is_held;
+    bool is_denied;  /* it admits only an earlier login, so it stays held */
     int64_t made_in; /* the session in which its create was last sent, or 0 */
 };
 

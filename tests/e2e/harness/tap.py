@@ -45,11 +45,11 @@ def _path_of(op, body):
 
 def _without_receipt(op, body):
     """Returns the op and body of an append as it would be without a receipt, and None for the creates of receipts."""
+    if op == rawzk.CREATE and (_RECEIPT in body or rawzk.Cursor(body).str() == _RECEIPTS):
+        return None, body
     if op != rawzk.MULTI:
         return op, body
     first = struct.unpack(">i", body[:4])[0]
-    if first == rawzk.CREATE and rawzk.Cursor(body[9:]).str().startswith(_RECEIPTS):
-        return None, body
     if _RECEIPT in body and first != rawzk.CHECK:
         return (rawzk.CREATE2 if first == rawzk.CREATE else first), body[9:]
     return op, body

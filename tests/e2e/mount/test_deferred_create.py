@@ -23,12 +23,12 @@ FLAGS = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 
 @pytest.fixture
 def folder(server, zk, mount):
-    """A directory, and changes() in it: (kind, path) of every transaction."""
+    """A directory, and changes() in it: (kind, path) of every transaction, except for the receipts of appends."""
     zk.create("/d", None)
     mount.announces("d")
     os.listdir(mount / "d")
     before = zk.get("/d")[1].czxid
-    mount.changes = lambda: [(t.kind, t.path) for t in read_changes(server, after=before)]
+    mount.changes = lambda: [(t.kind, t.path) for t in read_changes(server, after=before) if not t.path.startswith("/zookeeper/zkfs")]
     return mount / "d"
 
 

@@ -10,6 +10,7 @@ import pytest
 from kazoo.security import make_acl, make_digest_acl
 
 from harness import rawzk
+from harness.mounts import Mount
 from harness.takeover import PATIENT, prepare_successor
 from harness.waiting import TIMEOUT, wait_for
 
@@ -102,7 +103,7 @@ def test_appends_cost_one_receipt_that_ends_with_the_mount(new_mount, tap, zk):
 @pytest.mark.apache_ci
 @pytest.mark.parametrize("may_create", [True, False])
 def test_login_with_few_rights(bench, new_mount, tap, zk, may_create):
-    """With the right to create, its receipts are closed to other clients. Without it, unique lines are still stored once."""
+    """With the right to create, other clients can only read its receipts. Without it, unique lines are still stored once."""
     zk.create("/log")
     acl = [make_acl("world", "anyone", read=True), make_digest_acl("app", "secret", create=may_create, write=True)]
     zk.create(RECEIPTS, acl=acl)
@@ -118,7 +119,7 @@ def test_login_with_few_rights(bench, new_mount, tap, zk, may_create):
     assert "permission denied" not in mount.process.log()
     zk.add_auth("digest", "app:secret")
     schemes = [entry.id.scheme for name in receipts(zk) for entry in zk.get_acls(f"{RECEIPTS}/{name}")[0]]
-    assert schemes == ["digest"] * may_create
+    assert schemes == ["digest", "world"] * may_create
 
 
 def test_append_outlasts_the_deletion_of_the_receipts(new_mount, tap, zk):
@@ -128,6 +129,30 @@ def test_append_outlasts_the_deletion_of_the_receipts(new_mount, tap, zk):
     lost = lose_beside(tap, zk, "/log", False, [b"2\n"])
     append(mount / "log", b"2\n")
     assert lost.wait(TIMEOUT) and zk.get("/log")[0] == b"1\n2\n2\n" and len(receipts(zk)) == 1
+
+
+def test_receipt_that_denies_the_mount_is_replaced(new_mount, tap, zk):
+    """As after a change of password."""
+    mount = new_mount(hosts=tap.hosts)
+    append(mount / "log", b"1\n")
+    (name,) = receipts(zk)
+    zk.set_acls(f"{RECEIPTS}/{name}", [make_digest_acl("app", "old", all=True)])
+    append(mount / "log", b"2\n")
+    lost = lose_beside(tap, zk, "/log", False, [b"3\n"])
+    append(mount / "log", b"3\n")
+    assert lost.wait(TIMEOUT) and zk.get("/log")[0] == b"1\n2\n3\n3\n"
+
+
+@pytest.mark.apache
+def test_local_session_on_an_apache_follower_appends_without_receipts(bench, new_ensemble):
+    ensemble = new_ensemble(["apache", "zkserver", "zkserver"], localSessionsEnabled="true").start()
+    assert ensemble.servers[0] in ensemble.followers()
+    mount = Mount(bench, ensemble.servers[0].hosts, options=["no_follow_members"]).start()
+    for line in b"1\n", b"2\n", b"3\n":
+        append(mount / "log", line)
+    assert mount.read("log") == b"1\n2\n3\n" and mount.stats()["zkfs_reconnects_total"] == 0
+    assert mount.process.log().count("localSessionsUpgradingEnabled") == 1
+    assert mount.unmount() == 0
 
 
 WRITER = """

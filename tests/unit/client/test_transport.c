@@ -39,6 +39,15 @@ static int close_pair(void **state)
     return transport_close(fds[0]);
 }
 
+/* Receives the length of a frame that holds whatever the test sends next. */
+static void begin_frame(void)
+{
+    char length[4];
+    assert_int_equal(send(fds[1], "\0\0\1\0", 4, 0), 4);
+    assert_int_equal(transport_recv(fds[0], length, 4, 0), 4);
+    assert_int_equal(transport_recv(fds[0], length, 4, 0), -1);
+}
+
 static int count_waiting(int fd)
 {
     int count = -1;
@@ -76,6 +85,7 @@ static void test_answers_arrive_together(void **state)
 {
     (void)state;
     char got[8] = "";
+    begin_frame();
     assert_int_equal(send(fds[1], "onetwothree", 11, 0), 11);
     assert_int_equal(transport_recv(fds[0], got, 3, 0), 3);
     assert_string_equal(got, "one");
@@ -96,6 +106,7 @@ static void test_what_answers_lead_to_leaves_behind_the_last_of_them(void **stat
 {
     (void)state;
     char got[8];
+    begin_frame();
     assert_int_equal(send(fds[1], "onetwo", 6, 0), 6);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(count_waiting(fds[1]), 0);
@@ -201,6 +212,7 @@ static void test_a_broken_connection_shows_when_it_is_read(void **state)
 {
     (void)state;
     char got[4];
+    begin_frame();
     assert_int_equal(transport_send(fds[0], "one", 3, 0), 3);
     assert_int_equal(send(fds[1], "last", 4, 0), 4);
     close(fds[1]);

@@ -139,6 +139,16 @@ static void test_successor_does_not_repeat_a_token(void **state)
     assert_null(znode_find(PIN_ROOT "/.zklock.receipt-1-2"));
 }
 
+static void test_token_is_not_repeated_after_a_daemon_that_keeps_no_counter(void **state)
+{
+    (void)state;
+    play("", true, SHORT, (const char *[]){ NULL });
+    core->receipts->last_token = 0;
+    now_ms++;
+    play(NULL, false, SHORT, (const char *[]){ "x\ny\n", NULL });
+    assert_stored("/log", "x\ny\nx\n");
+}
+
 static void test_attempt_that_arrives_after_its_receipt_was_read_counts_once(void **state)
 {
     (void)state;
@@ -224,6 +234,7 @@ int main(void)
         WITH(test_bytes_decide_for_a_unique_line),
         WITH(test_receipt_decides_for_an_identical_line),
         WITH(test_successor_does_not_repeat_a_token),
+        WITH(test_token_is_not_repeated_after_a_daemon_that_keeps_no_counter),
         WITH(test_attempt_that_arrives_after_its_receipt_was_read_counts_once),
         WITH(test_line_in_a_log_that_was_deleted_counts_as_stored),
         WITH(test_deleted_receipt_is_created_again),
