@@ -35,8 +35,8 @@ void xattr_acl_set(struct request *r, struct inode *inode, struct ACL_vector *ta
 struct handle *xattr_acl_find_writer(const struct request *r, const struct inode *inode);
 /* Refuses a masked ACL for a file in memory, and returns the errno. */
 int xattr_acl_refuse_masked(struct core *core, struct memfile *file, const struct ACL_vector *acl);
-/* Returns true, once, if the caller has failed to give the znode a stricter, masked ACL. tar goes
- * on to write the file then, and cp -a to set a directory's data. */
+/* Returns true if the caller has failed to give the znode a stricter, masked ACL, and for a file
+ * only once. tar goes on to write the file then, and cp -a to set a directory's data. */
 bool xattr_acl_refuses_data(const struct request *r, struct inode *inode);
 
 /* An extended attribute that describes the mount or a lock. Both `get` and `set` reply to the

@@ -61,8 +61,15 @@ int xattr_acl_refuse_masked(struct core *core, struct memfile *file, const struc
     const struct ACL_vector *has =
         file->acl.count > 0 ? &file->acl : new_acl_usual(core, file->inode->path);
     if (perms_have_more_readers(core, has, acl) && !file->inode->dead) {
-        draft_fail(&file->draft, refuse_contents(core, file->inode));
+        const struct failure failure = refuse_contents(core, file->inode);
+        draft_fail(&file->draft, failure);
         dirty_note(&file->inode->dirty);
+        list_for_each (l, &open_files_of(file->inode)->handles) {
+            struct handle *h = list_entry(l, struct handle, link);
+            if (h->is_writable) {
+                failed_save_note_refused(h, failure); /* so that its close fails */
+            }
+        }
     }
     return commit_acl_refuse_masked(core, file->inode->path);
 }
@@ -78,6 +85,8 @@ static void change_end(void *arg, int err)
         failed_save_note_refused(c->writer, refuse_contents(core, c->inode));
     } else if (!c->writer && is_exposed && c->old.count > 0) {
         inode_need_local(c->inode)->unprotected_by = c->r.thread + 1;
+    } else if (!err && inode_local(c->inode)->unprotected_by != 0) {
+        inode_need_local(c->inode)->unprotected_by = 0;
     }
     reply_err(&c->r, err);
     handle_unref(c->writer);
@@ -92,7 +101,10 @@ bool xattr_acl_refuses_data(const struct request *r, struct inode *inode)
     if (inode_local(inode)->unprotected_by != r->thread + 1) {
         return false;
     }
-    inode_need_local(inode)->unprotected_by = 0;
+    /* tar repeats a failed setxattr. Callers whom the daemon cannot see may be other programs. */
+    if (inode->kind != INODE_DIR || r->thread == 0) {
+        inode_need_local(inode)->unprotected_by = 0;
+    }
     (void)refuse_contents(r->core, inode);
     return true;
 }

@@ -219,8 +219,8 @@ void times_attr_changed(struct inode *inode, int64_t now_ms)
 
 void times_data_changed(struct inode *inode)
 {
-    if (inode->times) {
-        inode->times->is_set = false;
+    if (inode->times && inode->times->is_set) {
+        need(inode)->is_set = false;
     }
 }
 

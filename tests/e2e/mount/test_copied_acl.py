@@ -71,12 +71,19 @@ def test_refused_contents_leave_the_old_acl(bench, new_mount, zk, login):
     assert (zk.get("/copy")[0], zk.get_acls("/copy")[0]) == (b"other", ACLS["ann"])
 
 
-COPIES = ["cp -a from/f to/f", "rsync -aX from/f to/f", "tar --xattrs -C from -c f | tar --xattrs -C to -x", "cp -a from/d to/d"]
+COPIES = {
+    "cp": "cp -a from/f to/f",
+    "backup": "cp -a from/f to/f~",
+    "rsync": "rsync -aX from/f to/f",
+    "tar": "tar --xattrs -C from -c f | tar --xattrs -C to -x",
+    "directory": "cp -a from/d to/d",
+    "directory-by-tar": "tar --xattrs -C from -c d | tar --xattrs -C to -x",
+}
 
 
-@pytest.mark.parametrize("command", COPIES, ids=["cp", "rsync", "tar", "directory"])
+@pytest.mark.parametrize("way", COPIES)
 @pytest.mark.parametrize("is_wider", [True, False], ids=["wider", "same-readers"])
-def test_copy_that_cannot_get_a_masked_acl_is_stored_only_without_more_readers(bench, new_mount, zk, login, command, is_wider):
+def test_copy_that_cannot_get_a_masked_acl_is_stored_only_without_more_readers(bench, new_mount, zk, login, way, is_wider):
     bench.expect_log("cannot set a masked ACL|refusing the contents|path=/to/")
     for path in "/from/f", "/from/d":
         zk.create(path, b"secret", makepath=True)
@@ -85,10 +92,10 @@ def test_copy_that_cannot_get_a_masked_acl_is_stored_only_without_more_readers(b
         zk.set_acls(path, [ADMIN, make_digest_acl("app", "pw", read=True)])
     zk.create("/to", None, acl=ACLS["open" if is_wider else "login"])
     mount = new_mount(options=login)
-    done = bench.run(["sh", "-c", f"cd {mount.path}; {command}"], check=False)
+    done = bench.run(["sh", "-c", f"cd {mount.path}; {COPIES[way]}"], check=False)
     mount.close()
     assert any(zk.get(f"/to/{name}")[0] for name in zk.get_children("/to")) != is_wider
-    assert done.returncode != 0 or not is_wider or command == COPIES[-1]
+    assert done.returncode != 0 or not is_wider or way.startswith("directory")
 
 
 def test_cp_does_not_store_a_secret_if_it_may_not_set_the_acl(bench, new_mount, zk, login):

@@ -6,6 +6,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from kazoo.security import make_acl
 
 from harness import rawzk as z
 from harness.bench import DROPPED_SAVE, ZKCLI
@@ -200,9 +201,9 @@ def test_failure_with_its_own_log_line_is_counted(bench, server, mount, name, li
 def test_save_that_succeeds_at_the_second_attempt_is_not_counted(mount, zk):
     with open(mount / "d/f", "wb", buffering=0) as file:
         file.write(b"new")
-        os.setxattr(mount / "d/f", "user.zk.acl", b"world:anyone:ra")
+        zk.set_acls("/d/f", [make_acl("world", "anyone", read=True, admin=True)])
         with pytest.raises(PermissionError):
             os.fsync(file)
-        os.setxattr(mount / "d/f", "user.zk.acl", b"world:anyone:rwa")
+        zk.set_acls("/d/f", [make_acl("world", "anyone", all=True)])
     assert zk.get("/d/f")[0] == b"new"
     assert mount.stats()["zkfs_saves_dropped_total"] == 0
