@@ -365,7 +365,7 @@ def test_default_request_timeout_of_the_kernel_is_raised_but_never_introduced(be
     """The sysctl is faked, so the test reads the daemon's reply to FUSE_INIT."""
     script = f"""mkdir -p fs/fuse mnt; echo {sysctl} >fs/fuse/default_request_timeout; mount --bind fs /proc/sys/fs
         strace -f -E ASAN_OPTIONS=detect_leaks=0 -o trace -e trace=writev -xx -s 64 {ZKFS} -f --embedded=state mnt &
-        until mountpoint -q mnt; do sleep 0.1; done; umount mnt; wait"""
+        until mountpoint -q mnt; do sleep 0.1; done; until umount mnt; do sleep 0.1; done; wait"""
     bench.run(["unshare", "--mount", "sh", "-ec", script], cwd=bench.folder)
     reply = bytes.fromhex(re.search(r'iov_base="(\\x07\\x00[^"]*)", iov_len=64', bench.path("trace").read_text())[1].replace("\\x", ""))
     flags2, timeout = struct.unpack_from("=I4xH", reply, 32)

@@ -1,18 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Ansible collection's directory of secrets."""
 import datetime
+from types import SimpleNamespace
 
 import pytest
 
-from harness.collection import Refusal, Site, plan, settings, store
+from harness.collection import Refusal, Site, issuer, plan, settings, store
 from harness.samples import each_release
 
 
 @pytest.fixture(autouse=True)
 def time_of_the_sample(sample, monkeypatch):
-    """The certificates would otherwise be due for renewal one day."""
+    """The sample's certificates would otherwise be due for renewal one day. New ones must be valid at that time too."""
     make_plan, time = plan.make_plan, datetime.datetime.fromisoformat(sample.read_note("time"))
     monkeypatch.setattr(plan, "make_plan", lambda survey, secrets, _: make_plan(survey, secrets, time))
+    monkeypatch.setattr(issuer, "datetime", SimpleNamespace(**{**vars(datetime), "datetime": SimpleNamespace(now=lambda _: time)}))
 
 
 @each_release("secrets")

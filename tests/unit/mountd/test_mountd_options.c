@@ -213,7 +213,7 @@ static void test_refusals_repeat_no_password(void **state)
         { "zkfs a /mnt -o password=hunter2", "auth_file=FILE" },
         { "zkfs a /mnt --auth=digest:bob:hunter2", "auth_file=FILE" },
         { "zkfs a /mnt -o tls_password=hunter2", "unknown option: tls_password=..." },
-        { "zkfs a /mnt -o auth_file=digest:bob:hunter2", "digest:...: no such file" },
+        { "zkfs a /mnt -o auth_file=digest:bob:hunter2", "d...: No such file" },
         { "zkfs a /mnt -o acl=digest:bob:hunter2", "acl=digest:...: expected scheme:id:perms" },
         { "zkfs a /mnt -o acl=auth:bob:hunter2:x", "acl=auth:...: expected scheme:id:perms" },
         { "zkfs bob:hunter2@a:2181 /mnt", "...@a:2181: expected HOST" },
