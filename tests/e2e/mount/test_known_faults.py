@@ -8,7 +8,6 @@ import signal
 import sys
 
 import pytest
-from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness.files import fails_with
 from harness.inotify import Inotify
