@@ -252,7 +252,8 @@ def prepare_login(bench):
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
 @pytest.mark.parametrize("stall", ["leader", "disks", "follower's disk", "leader's disk"])
 def test_stall_moves_a_mount_only_if_a_quorum_answers_elsewhere(bench, new_site, stall, kind):
-    """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL."""
+    """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL. Apache's follower
+    answers without waiting for its own disk."""
     session_s = 24
     settings, *login = prepare_login(bench) if kind == "zkserver" else [{}]
     site = new_site(kind, prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers], **settings)
@@ -270,7 +271,7 @@ def test_stall_moves_a_mount_only_if_a_quorum_answers_elsewhere(bench, new_site,
     leader.process.signal(signal.SIGCONT)
     time.sleep(session_s / 20)
     site.finish(jobs)
-    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, stall == "follower's disk"]
+    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, (stall, kind) == ("follower's disk", "zkserver")]
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])

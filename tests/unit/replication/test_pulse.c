@@ -153,6 +153,22 @@ static void test_ZAB_24_patience_follows_sync_limit_and_doubles(void **state)
     fini(&f);
 }
 
+static void test_ZAB_24_slow_syncs_raise_the_patience_but_one_stall_does_not(void **state)
+{
+    (void)state;
+    for (int slow_count = 1; slow_count <= PULSE_SYNC_SAMPLES; slow_count++) {
+        struct fixture f;
+        follow_with(&f, 1, PULSE_BEAT);
+        f.z.config.sync_limit_ticks = 8;
+        for (int i = 0; i < slow_count; i++) {
+            pulse_on_sync(&f.z, BEAT_MS);
+        }
+        int patience = slow_count == PULSE_SYNC_SAMPLES ? 32 : 8;
+        assert_in_range(beats_until_it_leaves(&f), patience, patience + 1);
+        fini(&f);
+    }
+}
+
 static void test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit(void **state)
 {
     (void)state;
@@ -328,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_P2_a_server_that_has_reloaded_is_no_witness),
         cmocka_unit_test(test_ZAB_24_own_pauses_and_partial_packets_are_no_silence),
         cmocka_unit_test(test_ZAB_24_patience_follows_sync_limit_and_doubles),
+        cmocka_unit_test(test_ZAB_24_slow_syncs_raise_the_patience_but_one_stall_does_not),
         cmocka_unit_test(test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit),
         cmocka_unit_test(test_ZAB_24_a_link_that_a_proxy_closes_is_dialled_again_for_a_while),
         cmocka_unit_test(test_K5_hearing_the_leader_is_no_contact),
