@@ -83,8 +83,8 @@ int receipt_add(struct core *core, struct draft *draft, struct receipt_append ap
 bool receipt_has_failed(struct core *core, struct receipt_use *use,
                         const struct zkc_result *result);
 
-/* Reads the draft's receipt, and sets use->verdict. `done` may be NULL. It receives ZOK, or the error
- * that left the receipt unread, and is called at once if the draft holds no receipt. */
+/* Reads the draft's receipt, and sets use->verdict. `done` may be NULL. It receives ZOK, or the
+ * error that left the receipt unread, and is called at once if the draft holds no receipt. */
 void receipt_read(struct core *core, const struct draft *draft, struct receipt_use *use,
                   done_fn done, void *arg);
 
