@@ -44,6 +44,8 @@ def test_cp_never_stores_contents_under_the_other_acl(bench, tap, new_mount, zk,
         if zk.exists("/copy"):
             seen.append((zk.get("/copy")[0], readers(zk.get_acls("/copy")[0])))
 
+    if new == "read-only":
+        bench.expect_log("cannot notify other mounts of a new mode")  # cp's last chmod follows the ACL
     zk.create("/f", b"new", acl=ACLS[new])
     if old:
         zk.create("/copy", b"old", acl=ACLS[old])

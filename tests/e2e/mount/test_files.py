@@ -364,8 +364,10 @@ def test_appending_processes_lose_no_line(bench, new_mount, zk, mount_count, wri
             own = [line for line in written if line.startswith(f"{m}.{w} ")]
             assert own == [f"{m}.{w} line {i}" for i in range(1, lines + 1)]
     if mount_count == 1:
-        sets = f'zkfs_zookeeper_requests_total{{op="set"}} {writers * lines}'
-        assert sets in mounts[0].read(".zk/stats").decode().splitlines(), "none is made in vain"
+        own = f"receipt-{mounts[0].session_id():x}-"
+        creates = 2 * sum(own in name for name in zk.get_children("/zookeeper/zkfs"))  # of a receipt, and of its parent
+        multis = f'zkfs_zookeeper_requests_total{{op="multi"}} {writers * lines + creates}'
+        assert multis in mounts[0].read(".zk/stats").decode().splitlines(), "none is made in vain"
 
 
 def test_append_that_is_truncated(mount, zk):
