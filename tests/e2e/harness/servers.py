@@ -225,6 +225,7 @@ class Server:
         for child in client.get_children("/"):
             if child != "zookeeper":
                 _delete_tree(client, f"/{child}")
+        _delete_tree(client, "/zookeeper/zkfs")
         if client.get_acls("/")[0] != OPEN_ACL_UNSAFE:  # as after a chmod of a mount's root
             client.set_acls("/", OPEN_ACL_UNSAFE)
         self.close_clients()

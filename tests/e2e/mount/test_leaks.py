@@ -72,6 +72,10 @@ def holdings(server, mount):
     found["descriptors"] = len(os.listdir(f"/proc/{mount.process.pid}/fd"))
     for name in ("znode_count", "watch_count", "ephemerals_count", "num_alive_connections"):
         found[name] = int(float(mntr[f"zk_{name}"]))
+    receipts = server.four_letter("dump").count("/.zklock.receipt-")
+    assert receipts <= AT_ONCE, "a mount keeps one for each append that it has had in flight at once"
+    found["znode_count"] -= receipts
+    found["ephemerals_count"] -= receipts
     return found
 
 

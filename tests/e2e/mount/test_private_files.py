@@ -208,7 +208,8 @@ def test_second_user_installs_over_a_private_file(new_mount, zk, shell):
     assert (zk.exists("/f").czxid, stored(zk, "/f"), zk.get("/f")[0]) == (czxid, (0o600, 1000, 0), b"text")
 
 
-def test_refused_rename_leaves_the_old_mode(new_mount, zk, shell):
+def test_refused_rename_leaves_the_old_mode(bench, new_mount, zk, shell):
+    bench.expect_log("cannot notify other mounts of a new mode")
     zk.create("/f", b"old", acl=[make_acl("world", "anyone", read=True, admin=True)])
     shell(new_mount(options=["allow_other"]), "cp $KEY g; ! mv -f g f")
     assert (zk.get("/f")[0], stored(zk, "/f")) == (b"old", None)
