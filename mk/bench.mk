@@ -7,6 +7,7 @@ BENCH_PROGRAMS := $(foreach p,zkload zkfanout baresender zkchurn fsload rawload 
 # The published figures come from `make bench OUT=bench`.
 OUT ?= build/bench
 bench: all $(BENCH_PROGRAMS) ## measure server and mount beside Apache's server; PARTS='server mounts' selects, BUSY=1 accepts a busy machine
+	@scripts/check-machine tools java maven
 	@scripts/deps run test bench
 	+@/usr/bin/python3 bench/bench.py --out '$(OUT)' $(if $(BUSY),--busy) $(PARTS)
 

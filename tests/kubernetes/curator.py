@@ -10,7 +10,7 @@ JAVA = ["/java/bin/java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerial
 
 
 def share_java(cluster):
-    """Copies the JDK and the jars to where all nodes see them. Debian's JDK has links into /etc, which the nodes lack."""
+    """Copies the JDK and the jars to where all nodes see them."""
     home = Path(shutil.which("javac")).resolve().parents[1]
     shared = cluster.root / "volumes/java"
     shutil.copytree(home, shared, ignore=shutil.ignore_patterns("jmods", "src.zip", "docs", "legal", "man"))

@@ -13,10 +13,10 @@ if OTHER_APACHE:
 
 
 def compile_java(folder, sources, classpath=CLASSPATH):
-    """Compiles into a new folder. Debian's java brings the compiler along, without the command javac."""
+    """Compiles into a new folder, with the JDK that will run the classes."""
     folder.mkdir()
     compiler = ["java", *QUICK_JVM, "-m", "jdk.compiler/com.sun.tools.javac.Main"]
-    argv = [*compiler, "-proc:none", "-cp", classpath, "-d", folder, *sources]
+    argv = [*compiler, "--release", "25", "-cp", classpath, "-d", folder, *sources]
     subprocess.run(argv, check=True)
     return folder
 

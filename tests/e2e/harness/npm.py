@@ -8,6 +8,7 @@ from .namespaces import ON_HOST_NETWORK
 
 def modules(bench, name, *libraries):
     """Its node_modules; libraries: each with its version."""
+    bench.run([REPO / "scripts/check-machine", "tools", "node"])
     place = REPO / "build" / "interop" / name
     done = place / "done"
     wanted = "\n".join(libraries)

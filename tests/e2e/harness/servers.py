@@ -37,7 +37,7 @@ OTHER_APACHE = apache_jars(os.environ["APACHE"]) if os.environ.get("APACHE") els
 APACHE_IS_39 = "zookeeper-3.9" in OTHER_APACHE
 APACHE_CLASSPATH = OTHER_APACHE or ":".join(f"/usr/share/java/{jar}.jar" for jar in _JARS)
 # Quick to start, small, and happy on two cores. 3.9 keeps the last 500 requests.
-QUICK_JVM = ["-Xmx1g" if APACHE_IS_39 else "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto"]
+QUICK_JVM = ["-Xmx1g" if APACHE_IS_39 else "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 # Two of them that have missed each other's votes ask again after pauses that grow to a minute, longer than any test waits.
 QUICK_JVM.append("-Dzookeeper.fastleader.maxNotificationInterval=5000")
 
@@ -85,7 +85,7 @@ class Server:
         self.settings.update({k.replace("__", "."): v for k, v in settings.items()})
         self.config = self.folder / "zoo.cfg"
         self.program = ZKSERVER
-        self.java, self.classpath = "java", APACHE_CLASSPATH
+        self.classpath = APACHE_CLASSPATH
         self.environment = {}
         self.process = None
         self.connections = []
@@ -103,7 +103,7 @@ class Server:
         if self.kind == "zkserver":
             return [*self.host.prefix, self.program, "start-foreground", self.config]
         main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        return [*self.host.prefix, self.java, *self.jvm, "-cp", self.classpath, main, self.config]
+        return [*self.host.prefix, "java", *self.jvm, "-cp", self.classpath, main, self.config]
 
     def start(self, wait=True):
         ours = self.kind == "zkserver"

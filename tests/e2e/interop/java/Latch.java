@@ -10,7 +10,7 @@ import org.apache.zookeeper.CreateMode;
 final class Latch {
     public static void main(String[] arguments) throws Exception {
         CuratorFramework client = CuratorFrameworkFactory.newClient(arguments[0], new RetryForever(100));
-        client.getConnectionStateListenable().addListener((ignored, state) -> System.out.println(state));
+        client.getConnectionStateListenable().addListener((_, state) -> System.out.println(state));
         client.start();
         LeaderLatch latch = new LeaderLatch(client, "/latch");
         latch.addListener(new LeaderLatchListener() {
