@@ -141,24 +141,32 @@ class Story(contextlib.ExitStack):
         writes.go_on()
         return writes
 
+    def _leader_and_followers(self):
+        """Restarts leaders until some client of a follower owns an ephemeral znode, since clients choose their servers at random."""
+        while not list_owners(self.ensemble.followers()):
+            self.ensemble.leader().restart()
+            wait_for("an owner has reconnected", lambda: list_owners(self.ensemble.servers), pause=PAUSE)
+        return self.ensemble.leader(), self.ensemble.followers()
+
     @contextlib.contextmanager
     def _keeping_clients_of(self, servers):
         """Their clients that own ephemeral znodes keep those znodes, which stand for roles, and their connections."""
         before = list_owners(servers)
         print(f"the followers' clients own {before}")
+        assert before
         yield
         after = list_owners(servers)
         assert {client: after.get(client, set()) & paths for client, paths in before.items()} == before
 
     def fail_leaders(self, check):
         """Kills ZooKeeper's leader, and then freezes the next one. Calls check() while each is away."""
-        leader = self.ensemble.leader()
-        with self._keeping_clients_of(self.ensemble.followers()):
+        leader, others = self._leader_and_followers()
+        with self._keeping_clients_of(others):
             leader.kill9()
             self.ensemble.leader()
             check()
         leader.start()
-        leader, others = self.ensemble.leader(), self.ensemble.followers()
+        leader, others = self._leader_and_followers()
         with self._keeping_clients_of(others):
             freeze(leader)
             wait_for("another server leads", lambda: "leader" in map(self.ensemble.mode, others), pause=PAUSE)
