@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Services in Java: Curator's recipes, and the configuration centre of the tutorials."""
+import signal
 from pathlib import Path
 
 import pytest
@@ -36,8 +37,7 @@ def test_curators_recipes(bench, server, classes):
     assert done.stdout.splitlines() == expected, done.stderr
 
 
-# Its session outlives the server's restart. Apache's server may forget a client that comes while it starts: that one tries
-# again after two thirds of the session, which must leave time enough.
+# Its session outlives the server's restart.
 @pytest.mark.own_server(minSessionTimeout=30000, maxSessionTimeout=30000)
 def test_configuration_centre(bench, server, zk, classes):
     """It hears every change, also those behind the server's loss."""
@@ -46,8 +46,10 @@ def test_configuration_centre(bench, server, zk, classes):
     wait_for("the first value", lambda: program.log() == "value: rodert\n")
     zk.set("/username", b"javapub")
     wait_for("it", lambda: program.log().endswith("changed: javapub, version 1\n"))
+    program.signal(signal.SIGSTOP)  # Apache's server may never answer a client that connects while it starts
     server.kill9()
     server.start()
+    program.signal(signal.SIGCONT)
     wait_for_reply(zk)
     zk.set("/username", b"JavaPub")
     wait_for("it", lambda: program.log().endswith("changed: JavaPub, version 2\n"))
