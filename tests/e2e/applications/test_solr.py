@@ -29,7 +29,8 @@ def start_nodes(story):
         home.mkdir()
         shutil.copy(DRIVERS / "solr/solr.xml", home)
         options = [f"-DzkHost={story.hosts}", "-DzkClientTimeout=40000", f"-Dsolr.install.dir={home}"]
-        nodes[port] = story.java(home.name, *options, "SolrNode", home, port)
+        options += [f"-Dsolr.solr.home={home}", f"-Dsolr.port.listen={port}"]
+        nodes[port] = story.java(home.name, *options, "SolrNode")
     for port in PORTS:
         becomes(200, lambda p=port: fetch(p, "/solr/admin/info/health")[0])
     return nodes

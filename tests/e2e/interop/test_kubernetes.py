@@ -7,7 +7,7 @@ import pytest
 from harness import npm
 from harness.bench import REPO
 
-LIBRARIES = ["kubernetes-types@1.30.0", "typescript@5.9.3", "js-yaml@4.1.1"]
+LIBRARIES = ["kubernetes-types@1.30.0", "typescript@7.1.2", "js-yaml@5.7.1"]
 MANIFESTS = sorted((REPO / "examples/kubernetes").glob("*.yaml"))
 
 

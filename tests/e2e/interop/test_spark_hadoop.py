@@ -1,20 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Spark's masters and Hadoop's elector fail over on three zkservers. Both come with conda-forge's pyspark."""
+"""Spark's masters and Hadoop's elector fail over on three zkservers."""
 import re
 from pathlib import Path
 
 import pytest
 
 from harness.ctl import await_log
+from harness.maven import maven_jars
 from harness.ports import free_port
 from harness.servers import QUICK_JVM
 from harness.waiting import wait_for
 
-SPARK = "pyspark=3.5.5"
-HADOOP = "pyspark=3.1.3"  # in later ones, the elector refers to a relocated client that they lack
 ELECTED = "I have been elected leader"
-
-pytestmark = pytest.mark.conda(SPARK)
 
 
 @pytest.fixture
@@ -24,13 +21,12 @@ def ensemble(new_ensemble):
 
 
 @pytest.fixture
-def start_java(bench, ensemble, conda_packages):
-    spark_home = f"{conda_packages[SPARK]}/pyspark"
+def start_java(bench, ensemble):
     started = []
 
-    def start(name, *words, classpath=f"{spark_home}/jars/*"):
-        argv = ["java", *QUICK_JVM, "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", classpath, *words]
-        started.append(bench.spawn(argv, name, env={"SPARK_HOME": spark_home, "SPARK_LOCAL_IP": "127.0.0.1"}))
+    def start(name, *words, jars="spark"):
+        argv = ["java", *QUICK_JVM, "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", maven_jars(jars), *words]
+        started.append(bench.spawn(argv, name, env={"SPARK_HOME": str(bench.folder), "SPARK_LOCAL_IP": "127.0.0.1"}))
         return started[-1]
 
     yield start
@@ -64,18 +60,22 @@ def states_of(candidate):
     return re.findall(r"^state: (.*)", candidate.log(), re.M)
 
 
-@pytest.mark.conda(HADOOP)
-def test_standby_of_hadoop_fences_and_takes_over(ensemble, start_java, conda_packages):
-    client = Path(conda_packages[SPARK], "pyspark/jars").glob("zookeeper-*.jar")  # its own, 3.4, cannot connect on Java 17
-    classpath = ":".join([*map(str, client), f"{conda_packages[HADOOP]}/pyspark/jars/*"])
+def test_standby_of_hadoop_fences_and_takes_over(ensemble, start_java):
     source = Path(__file__).parent / "hadoop/Candidate.java"
-    first = start_java("first", source, ensemble.hosts, "first", classpath=classpath)
+    first = start_java("first", source, ensemble.hosts, "first", jars="hadoop")
     await_log(first, "state: active")
-    second = start_java("second", source, ensemble.hosts, "second", classpath=classpath)
+    second = start_java("second", source, ensemble.hosts, "second", jars="hadoop")
     await_log(second, "state: standby")
 
-    ensemble.leader().kill9()
-    wait_for("the active one has reconnected", lambda: states_of(first)[-2:] == ["neutral", "active"])
+    leader = ensemble.leader()
+    leader.kill9()
+    leader.start()
+    # A follower's client does not notice that, so its own server is killed too.
+    session = ensemble.client().exists("/hadoop-ha/cluster/ActiveStandbyElectorLock").ephemeralOwner
+    servers = wait_for("it is connected", lambda: [s for s in ensemble.servers if f"sid={session:#x}," in s.four_letter("cons")])
+    earlier = len(states_of(first))
+    servers[0].kill9()
+    wait_for("the active one has reconnected", lambda: states_of(first)[earlier:][-2:] == ["neutral", "active"])
     assert "active" not in states_of(second)
     first.kill9()
     wait_for("the standby is active", lambda: states_of(second)[-2:] == ["fencing first", "active"])

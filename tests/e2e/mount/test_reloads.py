@@ -31,7 +31,7 @@ ROUNDS = 2  # the first save creates a backup, and the second replaces it
 
 
 def chokidar(bench):
-    return ["env", f"NODE_PATH={npm.modules(bench, 'chokidar', 'chokidar@4')}", "node", SOURCES / "by_chokidar.js"]
+    return ["env", f"NODE_PATH={npm.modules(bench, 'chokidar', 'chokidar@6.0.1')}", "node", SOURCES / "by_chokidar.js"]
 
 
 def viper(bench):

@@ -7,7 +7,7 @@ import org.apache.zookeeper.ZooDefs;
 public class Candidate implements ActiveStandbyElector.ActiveStandbyElectorCallback {
     public static void main(String[] args) throws Exception {
         ActiveStandbyElector elector = new ActiveStandbyElector(
-                args[0], 15000, "/hadoop-ha/cluster", ZooDefs.Ids.OPEN_ACL_UNSAFE, List.of(), new Candidate(), 10);
+                args[0], 15000, "/hadoop-ha/cluster", ZooDefs.Ids.OPEN_ACL_UNSAFE, List.of(), new Candidate(), 10, null);
         elector.ensureParentZNode();
         elector.joinElection(args[1].getBytes());
         Thread.currentThread().join();
