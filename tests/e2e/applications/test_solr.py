@@ -40,6 +40,12 @@ def replicas(story):
     return json.loads(story.mount.read("collections/shop/state.json"))["shop"]["shards"]["shard1"]["replicas"].values()
 
 
+def are_in_sync(story):
+    """A replica that has missed an update has a lower term, and a second entry while it recovers."""
+    terms = json.loads(story.zk.retry(story.zk.get, "/solr/collections/shop/terms/shard1")[0])
+    return len(terms) == 2 and len(set(terms.values())) == 1 and all(replica["state"] == "active" for replica in replicas(story))
+
+
 def stored_keys(port):
     api("shop/update?commit=true", "[]", port)
     return [doc["id"] for doc in api("shop/select?q=*:*&fl=id&rows=99999&distrib=false", port=port)["response"]["docs"]]
@@ -51,6 +57,7 @@ def survive_outages(story, nodes):
     writes = story.write(lambda key: fetch(other, "/solr/shop/update", json.dumps([{"id": key}]))[0] == 200)
     story.fail_leaders(writes.go_on)
     writes.stop()
+    becomes(True, are_in_sync, story)  # a node rejects updates while it is connected to the frozen server
     events = story.mount.watch("live_nodes")
     nodes[port].signal(signal.SIGSTOP)
     events.wait(f"live_nodes/{leader}", "DELETE")
