@@ -24,10 +24,9 @@ static int open_in(const struct fsops *fs, const char *dir, const char *name, en
 /* ---- the mark -------------------------------------------------------------------------------- */
 
 /* The second number is the complement of the first, so that damage cannot raise the mark. */
-static void print_mark(char text[MARK_BYTES + 1], int64_t zxid)
+static void print_numbers(char text[MARK_BYTES + 1], uint64_t first, uint64_t second)
 {
-    snprintf(text, MARK_BYTES + 1, "%016" PRIx64 " %016" PRIx64 "\n", (uint64_t)zxid,
-             ~(uint64_t)zxid);
+    snprintf(text, MARK_BYTES + 1, "%016" PRIx64 " %016" PRIx64 "\n", first, second);
 }
 
 int64_t doubt_read_mark(const struct fsops *fs, const char *log_dir)
@@ -43,8 +42,12 @@ int64_t doubt_read_mark(const struct fsops *fs, const char *log_dir)
     if (got < 0) {
         return got;
     }
-    int64_t zxid = (int64_t)strtoull(found, NULL, 16);
-    print_mark(expected, zxid);
+    /* The two numbers differ after a torn write, and the lower one still holds. */
+    char *end;
+    uint64_t first = strtoull(found, &end, 16);
+    uint64_t second = strtoull(end, NULL, 16);
+    print_numbers(expected, first, second);
+    int64_t zxid = (int64_t)(first < ~second ? first : ~second);
     return zxid > 0 && strcmp(found, expected) == 0 ? zxid : 0;
 }
 
@@ -57,7 +60,7 @@ int doubt_open_mark(const struct fsops *fs, const char *log_dir)
 int doubt_write_mark(const struct fsops *fs, int fd, int64_t zxid)
 {
     char text[MARK_BYTES + 1];
-    print_mark(text, zxid);
+    print_numbers(text, (uint64_t)zxid, ~(uint64_t)zxid);
     return fs_write_full(fs, fd, text, MARK_BYTES, 0);
 }
 

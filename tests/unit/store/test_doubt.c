@@ -74,14 +74,22 @@ static void test_D10_a_log_without_syncs_does_not_move_the_mark(void **state)
     assert_int_equal(start(*state, ONLY_VOTER).rc, 0);
 }
 
-static void test_D10_a_damaged_mark_counts_as_none(void **state)
+static void test_D10_damage_never_raises_the_mark(void **state)
 {
     serve(*state, true);
     for (size_t i = 0; i < fixture_size(*state, mark_path); i++) {
         fixture_flip(*state, mark_path, i);
-        assert_int_equal(read_mark(*state), 0);
+        assert_in_range(read_mark(*state), 0, LAST);
         assert_int_equal(doubt_set_mark(fake_fs_ops(*state), dir, LAST), 0);
     }
+}
+
+static void test_D10_a_torn_write_keeps_the_earlier_mark(void **state)
+{
+    static const char torn[] = "0000000000000009 fffffffffffffff7\n";
+    serve(*state, true);
+    fake_fs_put(*state, mark_path, torn, sizeof(torn) - 1);
+    assert_int_equal(read_mark(*state), 8);
 }
 
 static void test_D10_an_intended_cut_leaves_no_doubt(void **state)
@@ -157,7 +165,8 @@ int main(void)
     log_set_level(LOG_ERROR);
     const struct CMUnitTest tests[] = {
         ON_A_DISK(test_D10_a_log_without_syncs_does_not_move_the_mark),
-        ON_A_DISK(test_D10_a_damaged_mark_counts_as_none),
+        ON_A_DISK(test_D10_damage_never_raises_the_mark),
+        ON_A_DISK(test_D10_a_torn_write_keeps_the_earlier_mark),
         ON_A_DISK(test_D10_an_intended_cut_leaves_no_doubt),
         ON_A_DISK(test_D9_the_doubt_outlasts_a_second_start),
         ON_A_DISK(test_D9_a_torn_txn_that_was_not_acked_leaves_no_doubt),
