@@ -37,8 +37,9 @@ void held_request_free(struct held_request *h)
 /* The end of a session that the leader calls expired has cxid 0, as its beginning has. */
 bool held_is_answered_by(const struct held_request *h, const struct txn_header *txn)
 {
-    return txn->session_id == h->req.session_id && txn->cxid == h->req.cxid &&
-           (txn->type == h->req.type || txn->type == OP_ERROR);
+    /* A local session has no moves, so the log may hold a txn of its earlier connection. */
+    return txn->zxid > h->after_zxid && txn->session_id == h->req.session_id &&
+           txn->cxid == h->req.cxid && (txn->type == h->req.type || txn->type == OP_ERROR);
 }
 
 void held_line_prepend(struct list *line, struct list *earlier)

@@ -17,6 +17,7 @@ struct held_request {
     struct list line;
     struct request req; /* its slices point behind this struct */
     int64_t number;     /* a learner's: in the order in which the leader was asked */
+    int64_t after_zxid; /* a learner's: the end of its log when it asked */
     bool is_answered;   /* a learner's sync: SYNC came */
     int64_t zxid; /* then; what had been committed by that time, and must be delivered first */
 };

@@ -405,6 +405,19 @@ static void test_K3_a_later_connections_txn_is_no_answer(void **state)
     expect_asked(f, "");
 }
 
+/* That is an earlier connection's, if the session is local and so has no moves. */
+static void test_K3_a_txn_that_precedes_the_write_is_no_answer(void **state)
+{
+    struct fixture *f = *state;
+    propose_set(f, f->session_id, 2, "earlier");
+    send_set(&f->w, f->c, 2, "/a", "later");
+    commit(f);
+    expect_silence(f->c);
+    propose_set(f, f->session_id, 2, "later");
+    commit(f);
+    expect_reply(f->c, 2, ZK_OK);
+}
+
 static void test_K3_resuming_closes_the_earlier_connections_at_once(void **state)
 {
     struct fixture *f = *state;
@@ -485,6 +498,7 @@ int main(void)
         TEST(test_K5_a_cut_off_follower_closes_a_connection_before_its_session_ends),
         TEST(test_K5_rejoining_does_not_extend_the_bound),
         TEST(test_K3_a_later_connections_txn_is_no_answer),
+        TEST(test_K3_a_txn_that_precedes_the_write_is_no_answer),
         TEST(test_K3_resuming_closes_the_earlier_connections_at_once),
         TEST(test_K4_writes_wait_for_the_move_and_reads_do_not),
         TEST(test_K4_a_connection_goes_if_its_move_is_lost),
