@@ -221,8 +221,8 @@ const char *acl_fault_text(enum acl_fault fault)
         [ACL_FAULT_SEPARATOR] =
             "the id contains another entry; write scheme:id:perms,scheme:id:perms",
         [ACL_FAULT_SASL_NAME] = "a sasl id is one name, without quotes or surrounding spaces",
-        [ACL_FAULT_PASSWORD] = "expected digest:USER:HASH:PERMS, with a hash and not the password, "
-                               "or sasl:USER:PERMS; auth::PERMS names your own login",
+        [ACL_FAULT_PASSWORD] = ("expected digest:USER:HASH:PERMS, with a hash and not the "
+                                "password, or sasl:USER:PERMS; auth::PERMS names your own login"),
     };
     return texts[fault];
 }
