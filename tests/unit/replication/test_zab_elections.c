@@ -60,6 +60,27 @@ static void test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later
     }
 }
 
+/* A new connection repeats the sender's last vote, which can be older than a hand-over. */
+static void test_nobody_follows_a_leader_that_has_handed_over(void **state)
+{
+    (void)state;
+    for (int has_handed_over = 0; has_handed_over <= 1; has_handed_over++) {
+        struct fixture f;
+        init(&f, 1, at_4_10);
+        int64_t round = f.z.election.logical_clock;
+        hear(&f, 3, (struct notification){ STATE_LEADING, 3, LAST_ZXID, round, 4, 0, SLICE_NULL });
+        if (has_handed_over) {
+            hear(&f, 3,
+                 (struct notification){ STATE_FOLLOWING, 1, LAST_ZXID, round + 1, 4, 0,
+                                        SLICE_NULL });
+        }
+        hear(&f, 2,
+             (struct notification){ STATE_FOLLOWING, 3, LAST_ZXID, round, 4, 0, SLICE_NULL });
+        assert_int_equal(f.z.role, has_handed_over ? STATE_LOOKING : STATE_FOLLOWING);
+        fini(&f);
+    }
+}
+
 /* If the learner passed that round, the elected server would follow it into the next one, and that
  * vote would make the other learners look again. */
 static void test_E10_the_learner_joins_the_round_and_counts_no_failure(void **state)
@@ -400,6 +421,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             test_E10_a_connecting_learner_looks_when_its_leader_votes_in_a_later_round),
+        cmocka_unit_test(test_nobody_follows_a_leader_that_has_handed_over),
         cmocka_unit_test(test_E10_the_learner_joins_the_round_and_counts_no_failure),
         cmocka_unit_test(test_E10_a_winner_that_keeps_stepping_down_is_given_up),
         cmocka_unit_test(test_E10_does_not_apply_after_the_learner_has_timed_out),
