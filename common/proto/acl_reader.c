@@ -187,22 +187,29 @@ static bool is_hash(const char *at, const char *end)
     return false;
 }
 
+/* Returns the part of the id that follows the user's name, or NULL if the id has no colon. */
+static const char *find_secret(const struct acl_reader *r)
+{
+    const char *colon = memchr(r->id, ':', r->id_len);
+    return colon ? colon + 1 : NULL;
+}
+
 bool acl_reader_is_masked(const struct acl_reader *r)
 {
     const char *end = r->id + r->id_len;
-    const char *colon = memchr(r->id, ':', r->id_len);
-    return starts_with(r->entry, end, "digest:") && colon && end - colon == 2 && colon[1] == 'x';
+    const char *secret = find_secret(r);
+    return starts_with(r->entry, end, "digest:") && secret && end - secret == 1 && *secret == 'x';
 }
 
 bool acl_reader_has_password(const struct acl_reader *r)
 {
     const char *end = r->id + r->id_len;
-    const char *colon = memchr(r->id, ':', r->id_len);
+    const char *secret = find_secret(r);
     if (!starts_with(r->entry, end, "digest:")) {
-        return starts_with(r->entry, end, "sasl:") && colon;
+        return starts_with(r->entry, end, "sasl:") && secret;
     }
     bool is_metadata = r->perms == 0 && starts_with(r->id, end, "zkfs");
-    return !is_metadata && !acl_reader_is_masked(r) && !(colon && is_hash(colon + 1, end));
+    return !is_metadata && !acl_reader_is_masked(r) && !(secret && is_hash(secret, end));
 }
 
 int acl_reader_next_given(struct acl_reader *r)

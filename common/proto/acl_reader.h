@@ -51,7 +51,7 @@ void acl_reader_init(struct acl_reader *r, const char *text, size_t len);
  * error, which r->fault and r->line describe. A text without any entries is an error. */
 int acl_reader_next(struct acl_reader *r);
 /* Works like acl_reader_next for a text from a user, in which a password is an error too. A server
- * would store it in clear, in an entry that admits nobody. */
+ * would store it in clear, in an entry that admits no client. */
 int acl_reader_next_given(struct acl_reader *r);
 /* Returns true if the current entry seems to have a password in its id. */
 bool acl_reader_has_password(const struct acl_reader *r);

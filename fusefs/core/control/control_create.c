@@ -247,7 +247,7 @@ static bool has_sequence_number(const char *name, const char *prefix)
     int32_t number;
     /* An eleventh digit belongs to a longer prefix. */
     return strncmp(name, prefix, len) == 0 && sequence_number_parse(name + len, &number) &&
-           (number < 0 || strlen(name + len) == 10);
+           (number < 0 || strlen(name + len) == SEQUENCE_NUMBER_LEN);
 }
 
 static void on_names(void *arg, const struct zkc_result *result)
