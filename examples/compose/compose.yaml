@@ -3,7 +3,7 @@
 name: zkfs
 
 x-server: &server
-  image: zkserver:0.9.0
+  image: zkserver:0.10.0
   pull_policy: never
   restart: unless-stopped
   healthcheck:
@@ -41,7 +41,7 @@ services:
     volumes: ["zk3-data:/data", "zk3-log:/datalog"]
 
   mount:
-    image: zkfs:0.9.0
+    image: zkfs:0.10.0
     pull_policy: never
     restart: unless-stopped
     command: ["zk1,zk2,zk3", /zk/tree, -o, "allow_other,keep_trying"]

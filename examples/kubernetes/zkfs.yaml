@@ -29,7 +29,7 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: zkfs
-          image: zkfs:0.9.0
+          image: zkfs:0.10.0
           command: [zkfs-supervisor]
           args:
             - "zk.$(NAMESPACE).svc:2181"

@@ -65,7 +65,7 @@ spec:
       terminationGracePeriodSeconds: 65
       containers:
         - name: zkserver
-          image: zkserver:0.9.0
+          image: zkserver:0.10.0
           env:
             # A pod's ordinal selects its line: zk-0 is server.1.
             - name: ZOO_SERVERS

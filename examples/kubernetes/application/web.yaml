@@ -13,7 +13,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: web
-      image: zkfs:0.9.0
+      image: zkfs:0.10.0
       command: [zkfsctl, register, /zk/instances, "$(POD_IP):8000", --, sleep, infinity]
       env:
         - name: POD_IP

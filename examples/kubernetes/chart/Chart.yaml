@@ -1,4 +1,4 @@
 apiVersion: v2
 name: zkfs
 description: A ZooKeeper ensemble, and its tree as files on each node
-version: 0.9.0
+version: 0.10.0

@@ -1,7 +1,7 @@
 # Logins, TLS, backups and a node for each server need your input: see values-production.yaml and docs/kubernetes.md.
 server:
   enabled: true
-  image: zkserver:0.9.0
+  image: zkserver:0.10.0
   # The number of voters: 1, 3, 5 or 7. Change it by two at a time.
   replicas: 3
   # The number of members without a vote. A voter must become an observer before you remove it.
@@ -48,7 +48,7 @@ server:
 
 mount:
   enabled: true
-  image: zkfs:0.9.0
+  image: zkfs:0.10.0
   # An existing ensemble, such as zk1:2181,zk2:2181/app. The default is this chart's.
   hosts: ""
   # Options of zkfs(8), such as [ro] or [layout=dubbo]. allow_other and cache_dir= are always set.
