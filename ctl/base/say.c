@@ -96,6 +96,9 @@ const char *say_reason(int err)
     case CTL_ENOROOM:
         return "Disk quota exceeded: a consumer needs 4 free znodes and 512 bytes; raise the limit "
                "with `zkcli setquota`, or move some items out of the queue";
+    case CTL_ENOREADER:
+        return "the command has failed, and its standard output or error has no reader; the item "
+               "stays in the queue";
     case CTL_EOWNACL:
         return "Permission denied: acl= does not admit this mount, so other hosts may be denied "
                "too; check its networks and logins";

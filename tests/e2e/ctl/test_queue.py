@@ -7,7 +7,7 @@ import pytest
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 from harness import rawzk as z
-from harness.ctl import await_log
+from harness.ctl import ZKFSCTL, await_log
 from harness.txnlog import set_sequence_counter
 from harness.waiting import TIMEOUT, wait_for
 
@@ -233,3 +233,20 @@ def test_order_survives_the_wrap_of_the_counter(ctl, new_server, new_mount):
         names = [ctl.run("enqueue", mount / "q", stdin=str(number)).stdout for number in range(6)]
         assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "012345", names
         assert names[-1].startswith("item--")
+
+
+@pytest.mark.parametrize("stream", [1, 2])
+@pytest.mark.parametrize("ending", [[], ["--until-empty"]], ids=["waiting", "until-empty"])
+def test_consumer_whose_output_has_no_reader_stops_and_leaves_the_items(bench, ctl, mount, stream, ending):
+    """Every command that prints would fail, and the whole queue would be set aside."""
+    names = [ctl.run("enqueue", mount / "q", stdin=item).stdout.strip() for item in ("silent\n", "first\n", "second\n")]
+    handler = f'read item; [ $item = silent ] || echo $item >&{stream} || exit; echo "$item $ZKFS_ATTEMPT" >>log'
+    words = ["consume", mount / "q", "--attempts", 1, *ending, "--", "sh", "-c", handler]
+    os.mkfifo(bench.path("pipe"))
+    done = bench.run(["sh", "-c", f'exec 3<>pipe {stream}>pipe 3<&-; exec "$@"', "sh", ZKFSCTL, *words], check=False)
+    assert done.returncode == 69
+    assert stream == 2 or "has no reader" in done.stderr
+    assert sorted(name for name in os.listdir(mount / "q") if not name.endswith(".attempts")) == names[1:]
+
+    assert ctl.run("consume", "--until-empty", *words[1:]).returncode == 0
+    assert ctl.lines("log") == ["silent 1", "first 1", "second 1"]
