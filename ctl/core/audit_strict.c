@@ -64,8 +64,8 @@ static bool lists_path(const char *paths, const char *path)
 static void describe_restriction(struct buf *text, const char *paths, bool needs_root)
 {
     if (lists_path(paths, "/zookeeper")) {
-        buf_append_str(text, "first create /zookeeper/zkfs, where mounts pin the ACLs of private "
-                             "files; ");
+        buf_append_str(text, "first create /zookeeper/zkfs, with an ACL that lets only the writing "
+                             "mounts create znodes there; ");
     }
     buf_printf(text,
                "only if every client that changes those znodes%s has %s, run zkcli with that login "

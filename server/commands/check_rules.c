@@ -323,8 +323,8 @@ static const char *describe_login_for(const char *path)
                "administrator's login, or it will be locked out; then, with that login in FILE,";
     }
     if (strcmp(path, "/zookeeper") == 0) {
-        return "first create /zookeeper/zkfs, where mounts pin the ACLs of private files; "
-               "then, with an administrator's login in FILE,";
+        return "first create /zookeeper/zkfs, with an ACL that lets only the writing mounts create "
+               "znodes there; then, with an administrator's login in FILE,";
     }
     return "with an administrator's login in FILE,";
 }
