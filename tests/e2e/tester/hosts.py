@@ -8,8 +8,9 @@ import stat
 from typing import NamedTuple
 
 from harness import rawzk as z
-from harness.bench import BROKEN_LINE
+from harness.bench import BROKEN_LINE, ZKFS
 from harness.mounts import Mount
+from harness.releases import released_program
 from harness.servers import NEVER_MS, Server
 from harness.tap import Tap
 from harness.waiting import TIMEOUT, wait_for
@@ -97,7 +98,8 @@ class Cluster:
             options += [f"cache_dir={bench.path('cache' + host)}" if o == "cache_dir" else o for o in setup.options if o != "quiet"]
             self.taps[host] = Tap(bench, self.server.port)
             stack.callback(self.taps[host].close)
-            self.mounts[host] = Mount(bench, self.taps[host].hosts + ROOT, host, [*options, "no_follow_members"])
+            program = released_program("zkfs") if host == setup.released else ZKFS
+            self.mounts[host] = Mount(bench, self.taps[host].hosts + ROOT, host, [*options, "no_follow_members"], program=program)
             stack.callback(self.mounts[host].close)
             self.mounts[host].start()
         self.roots = {host: mount.path for host, mount in self.mounts.items()}
@@ -140,6 +142,7 @@ class Cluster:
         elif kind == "crash":
             mount.kill9()
         elif kind == "takeover":
+            mount.program = ZKFS
             mount.take_over()
         elif kind == "server-restart":
             self._restart_server()

@@ -25,6 +25,7 @@ STEPS_PER_SEED = 40
 class Setup(NamedTuple):
     server: str = "zkserver"
     options: tuple = ()
+    released: str = ""  # the host that runs the last release, until a takeover upgrades it
 
     @property
     def is_posix(self):

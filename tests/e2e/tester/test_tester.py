@@ -50,6 +50,13 @@ def test_long_run(bench, record_property, seed, kind):
     check(play(bench, draw_setup(seed), seed), record_property)
 
 
+@pytest.mark.upgrade
+@pytest.mark.parametrize("seed", [seed for seed, _ in seeds("2001-2060")])
+def test_beside_the_last_release(bench, record_property, seed):
+    """Both hosts have the default options."""
+    check(play(bench, Setup(released="B"), seed), record_property)
+
+
 if "TESTER_REPLAY" in os.environ:
     # Read now: the bench removes what an earlier run of its test has kept.
     SETUP, *STEPS = map(json.loads, Path(os.environ["TESTER_REPLAY"]).read_text().splitlines())
