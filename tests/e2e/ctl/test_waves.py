@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from harness.bench import BIN, REPO
-from harness.ctl import ZKFSCTL
+from harness.ctl import ZKFSCTL, await_log
 from harness.publishing import make
 from harness.waiting import TIMEOUT, wait_for
 
@@ -36,13 +36,16 @@ class Waves:
     def start(self, source="-"):
         for name in NAMES:
             assert self.ctl.run("publish", source, self.root / name / "value", stdin="v1").returncode == 0
-            self.ctl.start(
-                "follow", self.root / name / "value", "--to", name, "--group", self.root / name / "rollout", "--name", name,
-                "--settle", 0, "--debounce", 0, "--timeout", TIMEOUT, "--verify", VERIFY.format(name), "--", "true",
-            )
+            self.follow(name)
         for name in NAMES:
             self.await_host(name)
         return self
+
+    def follow(self, name):
+        self.ctl.start(
+            "follow", self.root / name / "value", "--to", name, "--group", self.root / name / "rollout", "--name", name,
+            "--settle", 0, "--debounce", 0, "--timeout", TIMEOUT, "--verify", VERIFY.format(name), "--", "true",
+        )
 
     def await_host(self, name):
         assert self.ctl.run("wait", self.root / name / "value", "--group", self.root / name / "rollout", "--hosts", 1).returncode == 0
@@ -254,3 +257,14 @@ def test_wrong_command_changes_nothing(bench, waves):
         done = bench.run([SCRIPT, "new", waves.root, *words], check=False)
         assert done.returncode == status and done.stderr.startswith("zkfs-publish-waves: "), words
     assert bench.run([SCRIPT, "new", f"{waves.root}/", "a"], check=False).returncode == 2 and not waves.root.exists()
+
+
+def test_wave_without_a_follower_stops_the_run_before_it_begins_unless_hosts_waits_for_one(bench, ctl, waves):
+    waves.start()
+    ctl.started[-1].terminate()
+    assert waves.run("v2") == (1, "v1", "v1", "v1") and "has no follower" in waves.said
+    assert ctl.lines("canary") == ["v1"]
+    run = bench.spawn(waves.words("new", options=["--hosts", 1]), "waves", env=waves.environment)
+    await_log(run, "publishing to wave west")
+    waves.follow("west")
+    assert run.wait() == 0 and waves.installed() == ["v2"] * 3
