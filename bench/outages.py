@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """From the failure of a server to a mount's next write, on three of ours and on three of Apache's. One mount only
-writes. The other also runs `zkfsctl lock`, whose confirmations make it leave a silent server sooner."""
+writes. The other also runs `zkfsctl lock`, whose confirmations make it leave a silent server sooner. Each round has a new
+ensemble, because zkserver waits longer for a leader after each one that it has replaced."""
+import contextlib
+import itertools
 import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -50,7 +53,7 @@ def measure(bench: Bench, ensemble: Ensemble, fault: str, session_s: int) -> lis
     try:
         for mount in mounts:
             next_write_ms(mount, 0)
-        job = ctl.start("lock", mounts[1] / f"lock{len(bench.processes)}", "--", "sh", "-c", "echo running; exec sleep 600")
+        job = ctl.start("lock", mounts[1] / "lock", "--", "sh", "-c", "echo running; exec sleep 600")
         wait_for("the job runs", lambda: "running" in job.log())
         begin = time.monotonic()
         if "killed" in fault:
@@ -65,24 +68,21 @@ def measure(bench: Bench, ensemble: Ensemble, fault: str, session_s: int) -> lis
         ctl.close()
         for mount in mounts:
             mount.unmount()
-        server.start()
-        ensemble.wait_until_serving()
 
 
 def bench_outages(bench: Bench) -> dict[str, Any]:
     bench.expect_log(r" (WARN|ERROR) ")
     result: dict[str, Any] = {}
-    for number, (settings, session_s, faults) in enumerate(SETUPS):
-        for kind in KINDS:
-            ensemble = Ensemble(bench, (kind,) * 3, name=f"{kind}{number}-", jvm=JVM, **settings)
-            try:
-                ensemble.start()
-                for fault in faults:
-                    say(f"{fault}, {kind}")
-                    rounds = [measure(bench, ensemble, fault, session_s) for _ in range(ROUNDS)]
-                    result.setdefault(fault, {})[kind] = [statistics.median(times) for times in zip(*rounds)]
-            finally:
-                ensemble.close()
+    for settings, session_s, faults in SETUPS:
+        for kind, fault in itertools.product(KINDS, faults):
+            say(f"{fault}, {kind}")
+            rounds = []
+            for _ in range(ROUNDS):
+                ensemble = Ensemble(bench, (kind,) * 3, name=f"{kind}{len(bench.processes)}-", jvm=JVM, **settings)
+                with contextlib.closing(ensemble):
+                    ensemble.start()
+                    rounds.append(measure(bench, ensemble, fault, session_s))
+            result.setdefault(fault, {})[kind] = [statistics.median(times) for times in zip(*rounds)]
     return result
 
 
