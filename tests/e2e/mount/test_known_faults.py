@@ -8,10 +8,13 @@ import signal
 import sys
 
 import pytest
+from kazoo.exceptions import NoAuthError
+from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from harness.files import fails_with
 from harness.inotify import Inotify
 from harness.mounts import helper_of
+from harness.samples import write_login
 from harness.servers import NEVER_MS
 from harness.stops import take_lock_after
 from harness.takeover import PATIENT
@@ -196,3 +199,20 @@ def test_attrib_after_a_save_wakes_the_loop_that_has_saved(bench, mount):
     mount.write("f", b"old")
     loop = "for _ in $(seq 50); do { date +%N; cat * | wc; } >f; inotifywait -qq -t 1 -e attrib . && exit; done; false"
     assert bench.run(["sh", "-c", loop], cwd=mount.path, check=False).returncode == 0
+
+
+def test_copy_of_a_secret_is_open_until_it_is_renamed_over_its_closed_target(bench, new_mount, zk):
+    mount = new_mount(options=[write_login(bench, "app:secret")])
+    bench.path("new").write_text("new key")
+    bench.sh("echo old key >key && setfattr -n user.zk.acl -v auth::cdrwa key", cwd=mount.path)
+    bench.sh(f"cp {bench.path('new')} other.tmp && cp {bench.path('new')} key.tmp", cwd=mount.path)
+    assert zk.get("/other.tmp")[0] == b"new key"
+    with pytest.raises(NoAuthError):
+        zk.get("/key.tmp")
+
+
+def test_mount_creates_an_open_directory_for_receipts_in_a_closed_one(bench, new_mount, server, zk):
+    server.client(auth_data=[("digest", "app:secret")]).set_acls("/zookeeper", [make_digest_acl("app", "secret", all=True)])
+    mount = new_mount(options=[write_login(bench, "app:secret")])
+    bench.sh("echo one >log; echo two >>log", cwd=mount.path)
+    assert zk.get_acls("/zookeeper/zkfs")[0] == OPEN_ACL_UNSAFE
