@@ -238,10 +238,11 @@ def test_order_survives_the_wrap_of_the_counter(ctl, new_server, new_mount):
 @pytest.mark.parametrize("stream", [1, 2])
 @pytest.mark.parametrize("ending", [[], ["--until-empty"]], ids=["waiting", "until-empty"])
 def test_consumer_whose_output_has_no_reader_stops_and_leaves_the_items(bench, ctl, mount, stream, ending):
-    """Every command that prints would fail, and the whole queue would be set aside."""
-    names = [ctl.run("enqueue", mount / "q", stdin=item).stdout.strip() for item in ("silent\n", "first\n", "second\n")]
-    handler = f'read item; [ $item = silent ] || echo $item >&{stream} || exit; echo "$item $ZKFS_ATTEMPT" >>log'
-    words = ["consume", mount / "q", "--attempts", 1, *ending, "--", "sh", "-c", handler]
+    """Every command that prints would fail, and the whole queue would be set aside. An item that fails once is still retried."""
+    names = [ctl.run("enqueue", mount / "q", stdin=item).stdout.strip() for item in ("flaky\n", "first\n", "second\n")]
+    work = f"if [ $item = flaky ]; then [ $ZKFS_ATTEMPT = 2 ]; else echo $item >&{stream}; fi"
+    handler = f'read item; {work} && echo "$item $ZKFS_ATTEMPT" >>log'
+    words = ["consume", mount / "q", "--attempts", 2, "--delay", 0, *ending, "--", "sh", "-c", handler]
     os.mkfifo(bench.path("pipe"))
     done = bench.run(["sh", "-c", f'exec 3<>pipe {stream}>pipe 3<&-; exec "$@"', "sh", ZKFSCTL, *words], check=False)
     assert done.returncode == 69
@@ -249,4 +250,4 @@ def test_consumer_whose_output_has_no_reader_stops_and_leaves_the_items(bench, c
     assert sorted(name for name in os.listdir(mount / "q") if not name.endswith(".attempts")) == names[1:]
 
     assert ctl.run("consume", "--until-empty", *words[1:]).returncode == 0
-    assert ctl.lines("log") == ["silent 1", "first 1", "second 1"]
+    assert ctl.lines("log") == ["flaky 2", "first 2", "second 1"]
