@@ -22,7 +22,8 @@ static void check_causes(const struct mount_actions *actions, uint64_t saves_dro
         if (strstr(action->text, " cause=unknown ")) {
             timeline_fail("a failure has no cause: %s", action->text);
         }
-        explained += action->number == LOG_WARN && strstr(action->text, " cause=");
+        bool is_shown = action->number == LOG_WARN || action->number == LOG_ERROR;
+        explained += is_shown && strstr(action->text, " cause=");
     }
     if (explained < saves_dropped) {
         timeline_fail("a save is dropped, and the log names no cause");
