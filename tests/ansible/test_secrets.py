@@ -46,8 +46,20 @@ def test_the_passwords_change_under_writes(deployed):
     script = read_block("mv -n secrets/follower.password").replace(" &&\n", "\n").splitlines()
     deployed.sh("\n".join(script[0].replace("follower", login) for login in LOGINS))
     deployed.refuses("A change of a password needs all hosts", "--limit", "web1")
+    # A mount refuses a new acl= while a file exists only in its memory. This editor ends once that has happened.
+    deployed.on("ci", """
+        cat >/run/editor <<'END'
+exec 3>/mnt/zk/.draft.swp
+echo unsaved >&3
+since=$(date +%s)
+until journalctl --unit zkfs@mnt-zk --since @$since 3>&- | grep -q 'has unstored bytes'; do sleep 0.5; done
+rm /mnt/zk/.draft.swp
+touch /run/refused
+END
+        systemd-run --unit=editor sh /run/editor""")
     with deployed.under_writes():
         output = deployed.sh(f"ANSIBLE_VERBOSITY=6 ANSIBLE_DIFF_ALWAYS=1 {script[1]}")
+        deployed.on("ci", "rm /run/refused")
         deployed.check_no_leak(output, deployed.list_secrets())
         deployed.check_rollout("between")
         deployed.sh("\n".join([*(script[2].replace("follower", login) for login in LOGINS), script[3]]))

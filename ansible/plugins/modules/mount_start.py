@@ -7,6 +7,7 @@ module: mount_start
 short_description: Write a mount's settings, and start or reload the mount
 description:
   - The module is internal to the playbook zkfs.hosts.deploy.
+  - A reload that is refused because a program is in the middle of a save is repeated a few times.
   - If the mount rejects the settings, the module restores the previous ones, so that the host still mounts after its next boot.
 author: The zkfs project
 options:
@@ -34,6 +35,9 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils.server import read_log, read_text
 
+# A refused reload takes about eight seconds, so the attempts need no pause.
+ATTEMPTS = 5
+
 
 def write(path: str, content: str) -> None:
     with open(f"{path}.new", "w", encoding="utf-8") as file:
@@ -41,6 +45,16 @@ def write(path: str, content: str) -> None:
         file.flush()
         os.fsync(file.fileno())
     os.replace(file.name, path)
+
+
+def apply(module: AnsibleModule, command: str, unit: str) -> bool:
+    for _ in range(ATTEMPTS):
+        if module.run_command(["systemctl", command, unit])[0] == 0:
+            return True
+        refusals = [line for line in read_log(module, unit) if "cannot take over" in line]
+        if not refusals or "has unstored bytes" not in refusals[-1]:
+            break
+    return False
 
 
 def main() -> None:
@@ -60,7 +74,7 @@ def main() -> None:
     os.umask(0o077)
     write(path, module.params["content"])
     command = "reload" if is_active and module.params["reloads"] else "start"
-    if module.run_command(["systemctl", command, unit])[0] != 0:
+    if not apply(module, command, unit):
         outcome = ""
         if previous and previous != module.params["content"]:
             write(path, previous)
