@@ -112,7 +112,7 @@ def test_rollout_to_ten_hosts_with_nginx(bench, new_site):
 
         def report():
             done = site.ctl.run(*words)
-            states = dict(re.findall(r"^(h\d) (\w+)", done.stdout, re.M))
+            states = dict(re.findall(r"^(h\d) (?!absent)(\w+)", done.stdout, re.M))
             # A host that a partition has caught in its turn holds the others until it is back.
             return len(states) == 10 and "did not finish" not in done.stdout and (done.returncode, sorted(states.values()), done.stdout)
 
