@@ -218,6 +218,7 @@ def test_consumer_reports_a_lock_directory_that_it_cannot_create(bench, ctl, new
 def test_order_survives_the_wrap_of_the_counter_to_shorter_numbers_and_to_zero(ctl, mount, zk, counter):
     for number in range(6):
         zk.create(f"/q/job-{counter + number:010}", b"%d" % number, makepath=True)
+    mount.sync()
     assert ctl.run("consume", mount / "q", "--until-empty", "--", "cat").stdout == "012345"
 
 

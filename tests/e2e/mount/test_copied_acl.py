@@ -122,6 +122,7 @@ def test_copy_under_an_unrelated_name_has_the_acl_of_its_directory_until_the_ren
 def test_password_is_never_stored_in_an_acl(bench, mount, zk, entry):
     bench.expect_log("with a hash and not the password")
     zk.create("/d/f", makepath=True)
+    mount.sync()
     text = f"world:anyone:cdrwa,{entry}".encode()
     fails_with(errno.EINVAL, os.setxattr, mount / "d/f", "user.zk.acl", text)
     fails_with(errno.EINVAL, mount.write, "d/.zk/acl", text)
