@@ -68,3 +68,15 @@ def test_open_file_has_the_size_and_the_bytes_that_were_seen(mount, zk):
             size = asks.submit(lambda: os.fstat(file).st_size).result()
             assert reads.submit(os.pread, file, size, 0).result() == data
     os.close(file)
+
+
+def test_open_file_has_a_local_save_in_the_page_cache(new_mount, zk):
+    names = [f"f{number}" for number in range(40)]
+    for name in names:
+        zk.create(f"/{name}", b"old")
+    mount = new_mount(program=BIN / "zkfs-faults", env={"ZKFS_PAUSES": "100"}, options=["page_cache"])
+    for name in names:
+        with open(mount / name, "rb", buffering=0) as reader:
+            assert reader.read() == b"old"
+            (mount / name).write_bytes(b"new and longer")
+            assert os.pread(reader.fileno(), 99, 0) == b"new and longer"

@@ -21,7 +21,8 @@ static char seen[512];    /* what was reported: "CREATED /d/a;" ... */
 
 static void on_change(void *owner, enum change change, struct inode *inode)
 {
-    static const char *const names[] = { "CREATED", "DELETED", "DATA", "ACL", "ATTR", "LISTED" };
+    static const char *const names[] = { "CREATED", "DELETED", "DATA",  "ACL",
+                                         "ATTR",    "WRITTEN", "LISTED" };
     (void)owner;
     if (change == CHANGE_LOADED) {
         return; /* tested with the kernel's size, in test_mount_step.c */
@@ -214,7 +215,7 @@ static void test_own_write_is_not_a_change(void **state)
     struct value *ours = value_new("xy", 2, s.mzxid, s.version);
     cache_wrote(&cache, f, &s, ours, 0);
     value_unref(ours);
-    expect("ATTR /d/f;");
+    expect("WRITTEN /d/f;");
     cache_learn_value(&cache, f, &s, "xy", 2, 0);
     expect("");
     struct Stat theirs = stat_at(10, 13, 1);
@@ -231,7 +232,7 @@ static void test_own_write_shows_an_acl_that_others_have_set(void **state)
     struct Stat s = stat_at(10, 12, 0);
     s.aversion = 1;
     cache_wrote(&cache, f, &s, NULL, 0);
-    expect("ACL /d/f;ATTR /d/f;");
+    expect("ACL /d/f;WRITTEN /d/f;");
     assert_false(f->perms_known);
 }
 
@@ -450,7 +451,7 @@ static void test_own_write_in_a_gap_is_not_reported_as_missed(void **state)
     struct inode *a = hold_a_before_a_gap();
     struct Stat s = stat_at(5, 31, 1);
     cache_wrote(&cache, a, &s, NULL, 0);
-    expect("ATTR /d/a;");
+    expect("WRITTEN /d/a;");
     inode_unref(&cache.table, a);
     assert_null(inode_find_child(&cache.table, dir, "a"));
     look_at_a(31);
