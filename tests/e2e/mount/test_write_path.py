@@ -7,6 +7,7 @@ import mmap
 import os
 import shutil
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -22,20 +23,32 @@ pytestmark = [pytest.mark.settings, pytest.mark.old_kernel, pytest.mark.parametr
 REPLACE = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 READ_ONLY = [make_acl("world", "anyone", read=True)]
 
+EMPTIES = """
+import fcntl, os, sys
+os.close(fcntl.fcntl(2, fcntl.F_DUPFD, 1000))  # the descriptor table stays large
+for line in sys.stdin:
+    open(line.strip(), "w").close()
+    print(flush=True)
+"""
+
 
 def test_empty_file_is_stored_at_its_last_close(mount, zk, setting):
-    def empty(name):
-        open(mount / name, "w").close()
-        if setting in ("pid-namespace", "user"):  # the daemon cannot count the descriptors, and stores just after the close
-            wait_for("it is stored", lambda: zk.exists(f"/{name}") and not zk.get(f"/{name}")[0])
+    """The daemon inspects only 128 open files of the opener and its children, and a pytest worker with its servers can have more."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([sys.executable, "-IS", "-c", EMPTIES], cwd=mount.path, **pipes) as opener:
 
-    os.close(fcntl.fcntl(2, fcntl.F_DUPFD, 1000))  # the descriptor table stays large
-    for number in range(20):
-        empty(f"marker{number}")
-        assert zk.exists(f"/marker{number}")
-        mount.write("f", b"full")
-        empty("f")
-        assert zk.get("/f")[0] == b""
+        def empty(name):
+            print(name, file=opener.stdin, flush=True)
+            assert opener.stdout.readline()
+            if setting in ("pid-namespace", "user"):  # the daemon cannot count the descriptors, and stores just after the close
+                wait_for("it is stored", lambda: zk.exists(f"/{name}") and not zk.get(f"/{name}")[0])
+
+        for number in range(20):
+            empty(f"marker{number}")
+            assert zk.exists(f"/marker{number}")
+            mount.write("f", b"full")
+            empty("f")
+            assert zk.get("/f")[0] == b""
 
 
 def test_close_reports_a_refused_truncation(bench, mount, zk):
