@@ -19,7 +19,7 @@ from harness.bench import REPO, ZKCLI, ZKFS
 from harness.ctl import ZKFSCTL, Ctl
 from harness.files import fails_with
 from harness.large_tree import count_requests, create_all
-from harness.mounts import Mount
+from harness.mounts import Mount, write_login
 from harness.ports import free_port
 from harness.seccomp import without
 from harness.servers import Host
@@ -38,13 +38,7 @@ def server_kind():
 @pytest.fixture
 def login(bench):
     """The option that logs a mount in."""
-    return write_login(bench, "digest:app:secret")
-
-
-def write_login(bench, line):
-    bench.path("login").write_text(f"{line}\n")
-    bench.path("login").chmod(0o600)
-    return f"auth_file={bench.path('login')}"
+    return write_login(bench, "app:secret")
 
 
 def check(bench, mount, *words, prefix=(), status=None):
@@ -301,7 +295,7 @@ def test_options_of_the_chart(bench, new_server, authority):
     port = free_port()
     stores = authority.stores("ssl", authority.folder / "server.pem")
     sasl.server_of(new_server, "zkserver", jaas, secureClientPort=port, ssl__clientAuth="none", **stores).start()
-    login = [write_login(bench, "sasl:zkfs:secret"), "tls", f"tls_ca={authority.pem}"]
+    login = [write_login(bench, "zkfs:secret", "sasl"), "tls", f"tls_ca={authority.pem}"]
     acl = json.loads(re.search(r"^  acl: (.*)", (REPO / "examples/kubernetes/chart/values-production.yaml").read_text(), re.M)[1])
     bench.run([ZKCLI, "-server", f"localhost:{port}", "-o", ",".join(login), "setAcl", "/", ",".join(acl)])
     options = ["allow_other", f"cache_dir={bench.path('cache')}", *login, *(f"acl={entry}" for entry in acl), "session_timeout=30"]

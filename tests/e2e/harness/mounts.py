@@ -18,6 +18,14 @@ _LIBC = ctypes.CDLL(None, use_errno=True)
 MS_REMOUNT = 32
 
 
+def write_login(bench, login, scheme="digest"):
+    """Returns the mount option."""
+    file = bench.path("auth")
+    file.write_text(f"{scheme}:{login}\n")
+    file.chmod(0o600)
+    return f"auth_file={file}"
+
+
 class Mount:
     def __init__(
         self,

@@ -86,14 +86,6 @@ def make_ensemble(bench):
     return ensemble
 
 
-def write_login(bench, login):
-    """Returns the mount option."""
-    file = bench.path("auth")
-    file.write_text(f"digest:{login}\n")
-    file.chmod(0o600)
-    return f"auth_file={file}"
-
-
 def identify_directory(bench, path):
     """Returns the inode number, and the seconds and nanoseconds of its birth."""
     return [int(number) for number in re.findall(r"\d+", bench.run(["stat", "-c", "%i %.9W", path]).stdout)]

@@ -13,8 +13,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from harness.files import fails_with
 from harness.inotify import Inotify
-from harness.mounts import helper_of
-from harness.samples import write_login
+from harness.mounts import helper_of, write_login
 from harness.servers import NEVER_MS
 from harness.stops import take_lock_after
 from harness.takeover import PATIENT
@@ -209,6 +208,10 @@ def test_copy_of_a_secret_is_open_until_it_is_renamed_over_its_closed_target(ben
     assert zk.get("/other.tmp")[0] == b"new key"
     with pytest.raises(NoAuthError):
         zk.get("/key.tmp")
+    bench.sh("mv other.tmp key", cwd=mount.path)
+    assert (mount.read("key"), zk.exists("/other.tmp")) == (b"new key", None)
+    with pytest.raises(NoAuthError):
+        zk.get("/key")
 
 
 def test_mount_creates_an_open_directory_for_receipts_in_a_closed_one(bench, new_mount, server, zk):

@@ -7,8 +7,8 @@ import pytest
 
 from harness import privileges
 from harness.files import metadata_on_disk, tree_on_disk
-from harness.mounts import Mount
-from harness.samples import CLIENT_PORT, LOGIN, describe_tree, each_release, write_login
+from harness.mounts import Mount, write_login
+from harness.samples import CLIENT_PORT, LOGIN, describe_tree, each_release
 
 FILES = {
     "binary": (bytes(range(256)), "-rw-r--r--", 0, 0),
