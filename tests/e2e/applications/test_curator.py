@@ -30,7 +30,7 @@ LEFT_OUT = {
     "recipes.locks.TestInterProcessSemaphoreCluster#testKilledServerWithEnsembleProvider": "wakes the test before it counts the lease",
     "recipes.queue.TestBoundedDistributedQueue#testMulti": "the queue's bound is approximate, and the test's is exact",
     "recipes.queue.TestDistributedDelayQueue#testSimple": "consumes before all puts have ended; also fails on Apache's server",
-    "recipes.shared.TestSharedCount#testMultiClients": "a late CONNECTED event makes a client report the initial count too",
+    "recipes.shared.TestSharedCount#testMultiClients": "a late CONNECTED event reports an extra count; also fails on Apache's server",
 }
 LEFT_OUT |= {
     f"imps.TestEnabledSessionExpiredState#test{name}": "its set-up starts the client before it listens for the connection"
