@@ -816,7 +816,8 @@ def test_truncation_of_what_is_known_reads_no_value(bench, tap, new_mount, zk):
 
 
 def test_touch_of_a_new_file_is_one_create(bench, server, mount, zk):
-    before = zk.exists("/").pzxid
+    zk.create("/mark")  # the log of a shared server also has the changes of earlier tests
+    before = zk.exists("/mark").czxid
     bench.sh("touch new", cwd=mount.path)
     assert [txn.kind for txn in read_changes(server, after=before)] == ["create"]
     time.sleep(1.1)
