@@ -95,11 +95,10 @@ bool background_is_urgent(const struct inode *inode)
 }
 
 /* Queues the inode, or raises its priority if it is already queued. Returns its queue entry. */
-static struct due_read *defer(struct core *core, struct inode *inode,
-                              enum background_priority priority)
+static struct due_read *enqueue(struct core *core, struct inode *inode,
+                                enum background_priority priority)
 {
     zk_assert(!is_for_jobs(priority));
-    core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
     struct due_read *due = inode->due;
     if (due && priority >= due->priority) {
         return due;
@@ -114,6 +113,20 @@ static struct due_read *defer(struct core *core, struct inode *inode,
     due->priority = priority;
     list_push_back(&core->background->queues[priority], &due->link);
     return due;
+}
+
+static struct due_read *defer(struct core *core, struct inode *inode,
+                              enum background_priority priority)
+{
+    core->cache.on_change(core->cache.owner, CHANGE_ATTR, inode);
+    return enqueue(core, inode, priority);
+}
+
+void background_note_open(struct core *core, struct inode *inode)
+{
+    if (inode->due) {
+        enqueue(core, inode, BACKGROUND_URGENT);
+    }
 }
 
 void background_defer(struct core *core, struct inode *inode, enum background_priority priority)

@@ -63,6 +63,9 @@ bool background_has_room(const struct core *core, enum background_priority prior
 /* Queues the inode for a background read. refresh_plan_after_wait chooses the reads when the inode
  * leaves the queue. An inode that is already queued keeps the higher of the two priorities. */
 void background_defer(struct core *core, struct inode *inode, enum background_priority priority);
+/* Makes a queued inode urgent because it has just been opened. During an outage, an open does not
+ * read the inode itself. */
+void background_note_open(struct core *core, struct inode *inode);
 /* Removes the inode from the queue of background reads, if it is queued. */
 void background_cancel(struct core *core, struct inode *inode);
 

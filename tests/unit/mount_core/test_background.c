@@ -317,6 +317,33 @@ static void test_a_lock_waits_for_open_files_but_not_for_the_rest(void **state)
     close_session();
 }
 
+/* The open is served from the cache, and so would a read be if the connection broke again. */
+static void test_a_lock_waits_for_a_changed_file_that_was_opened_during_an_outage(void **state)
+{
+    (void)state;
+    struct inode *last = files[FILES - 1];
+    for (int i = 0; i < FILES; i++) {
+        run_notifier((struct mount_event){
+            .kind = MOUNT_ON_WATCH, .type = ZOO_CHANGED_EVENT, .path = files[i]->path });
+    }
+    set_connected(false);
+    call((struct op){ .kind = OP_OPEN, .ino = last->ino, .has_file = true });
+    drain_notifier();
+    assert_int_equal(reply, 0);
+    set_connected(true);
+    notify_after(core, on_granted, 0);
+    drain_notifier();
+    while (grants == 0) {
+        assert_non_null(next_question());
+        answer_request(next_question(),
+                       &(struct zkc_result){ .stat = &changed, .value = "new", .value_len = 3 });
+        drain_notifier();
+    }
+    assert_int_equal(last->stat.mzxid, changed.mzxid);
+    assert_true(background_count(core) > FILES / 2);
+    close_session();
+}
+
 /* Lock entries delay the listing of their directory, and the last holder may have created a file there. */
 static void test_a_lock_does_not_leave_a_new_name_absent(void **state)
 {
@@ -447,6 +474,7 @@ int main(void)
         TEST(test_the_kernel_loses_the_attributes_of_what_waits),
         TEST(test_access_asks_whether_an_unwatched_file_exists),
         TEST(test_a_lock_waits_for_open_files_but_not_for_the_rest),
+        TEST(test_a_lock_waits_for_a_changed_file_that_was_opened_during_an_outage),
         TEST(test_a_lock_does_not_leave_a_new_name_absent),
         TEST(test_a_mount_with_a_lock_does_not_fall_back_to_the_disk_cache),
         TEST(test_every_refusal_is_retried_with_backoff),
