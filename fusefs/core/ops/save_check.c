@@ -121,7 +121,8 @@ static void check_end(struct check *c, int err)
     /* A save that has begun outlasts an outage, or a long job would lose its output. */
     bool goes_on = h ? h->writer.check == SAVE_CONFIRMED && is_outage(err)
                      : deferred->op.kind == OP_CREATE && err == EACCES;
-    if (!err) {
+    /* The answer to an interrupted call can come long after it, so no later save reuses it. */
+    if (!err && request_is_open(&deferred->r)) {
         inode_need_local(c->asked.node)->confirmed_ms = core->now.ms;
     } else if (inode_local(c->asked.node)->confirmed_ms) {
         inode_need_local(c->asked.node)->confirmed_ms = 0;

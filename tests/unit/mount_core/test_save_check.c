@@ -62,6 +62,20 @@ static void test_rewrite_reuses_an_answer_for_100_ms(void **state)
     expect_silence();
 }
 
+static void test_late_answer_to_an_interrupted_open_is_not_reused(void **state)
+{
+    (void)state;
+    now_ms += 100;
+    call_open(REWRITE);
+    signal_caller(CALLER_DIES);
+    assert_int_equal(reply, EINTR);
+    answer_acl("acl /f", &old);
+    call_open(REWRITE);
+    assert_int_equal(reply, NO_REPLY);
+    answer_acl("acl /f", &old);
+    assert_int_equal(reply, 0);
+}
+
 static void test_silent_server_fails_the_open(void **state)
 {
     (void)state;
@@ -126,6 +140,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_rewrite_reuses_an_answer_for_100_ms),
+        TEST(test_late_answer_to_an_interrupted_open_is_not_reused),
         TEST(test_silent_server_fails_the_open),
         TEST(test_check_outlasts_one_timeout),
         TEST(test_append_asks_once_even_after_a_recent_answer),
