@@ -169,15 +169,23 @@ static bool checks_absence(struct request *r, const struct inode *dir, const cha
 
 /* ---- other calls on a deleted znode ---------------------------------------------------------- */
 
-static bool refuses_once(struct request *r, const struct inode *inode)
+/* Records that the thread has reached the inode, and returns true if that is the first time. */
+static bool note_thread(const struct request *r, const struct inode *inode)
 {
     uint64_t subject = inode->ino << THREAD_ID_BITS | (uint32_t)r->thread;
-    const struct stale_retry *last = stale_retry_find(r->core, STALE_CAUSE_DELETED, inode->ino);
-    if ((last && last->thread == r->thread) ||
-        stale_retry_find(r->core, STALE_CAUSE_CLAIM, subject)) {
+    if (stale_retry_find(r->core, STALE_CAUSE_CLAIM, subject)) {
         return false;
     }
     stale_retry_add(r->core, STALE_CAUSE_CLAIM, subject, r->thread);
+    return true;
+}
+
+static bool refuses_once(struct request *r, const struct inode *inode)
+{
+    const struct stale_retry *last = stale_retry_find(r->core, STALE_CAUSE_DELETED, inode->ino);
+    if ((last && last->thread == r->thread) || !note_thread(r, inode)) {
+        return false;
+    }
     reply_err(r, ESTALE);
     return true;
 }
@@ -234,6 +242,12 @@ static bool may_be_by_name(const struct request *r, const struct inode *inode)
     return inode->kernel.entry == ENTRY_KEPT ||
            (inode->kernel.entry == ENTRY_INVALIDATED &&
             r->began_ms - inode->end.invalidated_ms <= WALK_MS_MAX);
+}
+
+bool claim_barrier_note_reader(const struct request *r, const struct inode *inode)
+{
+    return stale_attrs_is_deleted_before_claim(r->core, inode) && may_be_by_name(r, inode) &&
+           !MUTANT(BARRIER) && note_thread(r, inode);
 }
 
 static bool refuses(struct request *r, const struct op *op, const struct inode *inode)

@@ -19,12 +19,17 @@
  */
 #include <stdbool.h>
 
+struct inode;
 struct op;
 struct request;
 
 /* Returns true if the operation has been deferred (deferred_op.h) or refused. The caller must then
  * not continue with it. */
 bool claim_barrier_defers(struct request *r, const struct op *op);
+
+/* Records a stat or a read-only open of a dead inode. Returns true if it is the thread's first such
+ * call, and may have come by name although the znode was deleted before a claim. */
+bool claim_barrier_note_reader(const struct request *r, const struct inode *inode);
 
 /* Records that the caller's path walk has failed with ESTALE at a link of this name. The kernel
  * repeats a walk only once, so the repeated walk must get a target even if the link has changed

@@ -249,6 +249,32 @@ static void test_each_thread_is_refused_once(void **state)
     }
 }
 
+/* Both threads may have found the old name before the kernel dropped it. Their repeated calls
+ * overlap, as they can on a bind mount. */
+static void assert_two_threads_are_refused_once(struct op op)
+{
+    lock_after_confirmed_deletion();
+    run_notifiers();
+    for (op.thread = THREAD; op.thread <= OTHER_THREAD; op.thread++) {
+        assert_int_equal(reply_to(op), ESTALE);
+    }
+    for (op.thread = THREAD; op.thread <= OTHER_THREAD; op.thread++) {
+        assert_int_equal(reply_to(op), 0);
+    }
+}
+
+static void test_a_stat_is_refused_even_after_that_of_another_thread(void **state)
+{
+    (void)state;
+    assert_two_threads_are_refused_once((struct op){ .kind = OP_GETATTR, .ino = file_ino });
+}
+
+static void test_a_reader_is_refused_even_after_another_reader(void **state)
+{
+    (void)state;
+    assert_two_threads_are_refused_once(open_op(O_RDONLY));
+}
+
 static void test_refusals_end_some_time_after_the_kernel_has_dropped_the_name(void **state)
 {
     (void)state;
@@ -300,6 +326,8 @@ int main(void)
         TEST(test_a_file_that_this_host_has_renamed_opens_at_once),
         TEST(test_a_descriptor_of_a_deleted_file_does_not_wait),
         TEST(test_each_thread_is_refused_once),
+        TEST(test_a_stat_is_refused_even_after_that_of_another_thread),
+        TEST(test_a_reader_is_refused_even_after_another_reader),
         TEST(test_refusals_end_some_time_after_the_kernel_has_dropped_the_name),
         TEST(test_only_the_repeated_walk_reads_a_link_that_has_changed_again),
         TEST(test_a_walk_that_finds_no_link_ends_its_record),
