@@ -30,7 +30,7 @@ enum exemption {
     EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPT_PADDED_AFTER_REFUSAL, /* so can that of the mode, after the ACL has refused a write */
     /* Although it has just taken a mkdir lock, a program sees an old size */
-    EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that reaches no server */
+    EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that has no connection */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */
     /* The same section: that holder can write to a file that was recreated while its mount received
      * no events. */
