@@ -160,7 +160,7 @@ void control_gone(struct core *core, struct inode *node, int64_t session_id)
     }
 }
 
-/* Returns true if the znode at this path belongs to a file in .zk that is still open. */
+/* Returns true if the cached znode at this path belongs to a file in .zk that is still open. */
 static bool control_is_held(struct core *core, const char *path)
 {
     const struct inode *node = core_find_path(core, path);
@@ -168,6 +168,19 @@ static bool control_is_held(struct core *core, const char *path)
 }
 
 /* ---- deleting znodes that a create with a lost reply has left behind ------------------------- */
+
+/* Returns true if the reply shows an ephemeral znode of this session that no open file uses. The
+ * cache may still have an earlier znode at the path, such as one of an expired session, whose open
+ * files do not count. */
+static bool shows_remains(struct core *core, const char *path, const struct zkc_result *result)
+{
+    if (result->rc != ZOK || result->stat->ephemeralOwner != core->session.id) {
+        return false;
+    }
+    const struct inode *node = core_find_path(core, path);
+    bool is_outdated = node && node->stat_known && node->stat.czxid < result->stat->czxid;
+    return is_outdated || !control_is_held(core, path);
+}
 
 struct sweep {
     struct core *core;
@@ -222,9 +235,7 @@ static void on_remains_checked(void *arg, const struct zkc_result *result)
         sweep_end(s, result->rc);
         return;
     }
-    bool is_remains = result->rc == ZOK && result->stat->ephemeralOwner == s->core->session.id &&
-                      !control_is_held(s->core, path);
-    if (is_remains) {
+    if (shows_remains(s->core, path, result)) {
         zk_request_delete(s->core, path, result->stat->version, NULL, on_candidate_deleted, s);
     } else {
         s->at++;
@@ -490,10 +501,7 @@ static bool waits_for_predecessor(struct creation *c, const struct Stat *stat)
 static void on_looked_for(void *arg, const struct zkc_result *result)
 {
     struct creation *c = arg;
-    bool is_remains = result->rc == ZOK && is_ephemeral(c->kind) &&
-                      result->stat->ephemeralOwner == c->core->session.id &&
-                      !control_is_held(c->core, c->path);
-    if (is_remains) {
+    if (is_ephemeral(c->kind) && shows_remains(c->core, c->path, result)) {
         zk_request_delete(c->core, c->path, result->stat->version, c->requester, on_remains_deleted,
                           c);
     } else if (result->rc == ZOK && waits_for_predecessor(c, result->stat)) {

@@ -129,6 +129,35 @@ static void test_the_ephemeral_of_another_session_is_in_the_way(void **state)
     assert_int_equal(outcome, EEXIST);
 }
 
+/* Caches /n with this Stat, as the znode of an open file. */
+static void hold(const struct Stat *stat)
+{
+    struct inode *node = cache_created(&core->cache, core->cache.table.root, "n", stat, INODE_FILE);
+    node->nlookup = 1;
+    control_need_state(node)->holders = 1;
+}
+
+static void test_the_znode_of_an_open_file_is_in_the_way(void **state)
+{
+    (void)state;
+    hold(&ours);
+    create(INODE_CONTROL_SERVICE, ZNODEEXISTS);
+    answer_stat("stat /n", &ours);
+    assert_int_equal(outcome, EEXIST);
+}
+
+/* The cache has not learned yet that the file's znode has ended with the previous session. */
+static void test_a_file_whose_znode_has_expired_does_not_protect_remains(void **state)
+{
+    (void)state;
+    hold(&(struct Stat){ .czxid = 5, .mzxid = 5, .pzxid = 5, .ephemeralOwner = 3 });
+    create(INODE_CONTROL_SERVICE, ZCONNECTIONLOSS);
+    answer_stat("stat /n", &ours);
+    answer_rc("delete /n", ZOK);
+    answer_rc("create /n", ZOPERATIONTIMEOUT);
+    expect_forsaken(ETIMEDOUT);
+}
+
 static void test_a_look_that_fails_is_no_lost_create(void **state)
 {
     (void)state;
@@ -176,6 +205,8 @@ int main(void)
         TEST(test_a_create_that_gets_lost_each_time_is_given_up),
         TEST(test_nothing_tells_who_has_made_what_outlives_sessions),
         TEST(test_the_ephemeral_of_another_session_is_in_the_way),
+        TEST(test_the_znode_of_an_open_file_is_in_the_way),
+        TEST(test_a_file_whose_znode_has_expired_does_not_protect_remains),
         TEST(test_a_look_that_fails_is_no_lost_create),
         TEST(test_our_own_remains_make_way_but_not_for_ever),
         TEST(test_the_remains_of_a_sequential_one_are_looked_for_by_their_names),
