@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/mount_world.h"
 
+#include "fusefs/core/notify/notify.h"
+#include "fusefs/core/read/fetch_read.h"
 #include "fusefs/core/read/tree_watch.h"
 #include "fusefs/core/read/unwatch.h"
 #include "fusefs/core/tree/listing.h"
@@ -156,6 +158,55 @@ static void test_child_watch_of_a_subdirectory_is_removed_after_the_tree_watch_h
     answer_rc("unwatch /d", ZOK);
 }
 
+/* The first reply shows that another znode has the path. Nobody needs that znode's inode, so it is
+ * freed before the second reply arrives. */
+static void expect_removal_after_late_reply(void (*request)(struct fetch_read *r), const char *text,
+                                            unsigned flags)
+{
+    static const struct Stat next = { .czxid = 8, .mzxid = 8, .pzxid = 8, .dataLength = 2 };
+    struct String_vector names = { 0, NULL };
+    struct inode *root = core->cache.table.root;
+    struct inode *file = cache_created(&core->cache, root, "g", &stat_now, INODE_FILE);
+    struct fetch_read *first = fetch_read_new(core, file, NULL);
+    first->is_alone = true;
+    fetch_request_stat(first);
+    request(fetch_read_new(core, file, NULL));
+    answer_stat("stat /g", &next);
+    notify_drop_all(core); /* its event holds the last reference */
+    assert_null(core_find_path(core, "/g"));
+    pass_time();
+    struct zk_request *late = next_question();
+    list_remove(&late->link);
+    answer_rc("unwatch /f", ZOK);
+    pass_time();
+    answer_rc("unwatch /g", ZOK);
+    assert_string_equal(text_of(late), text);
+    answer_request(late, &(struct zkc_result){ .stat = &next, .names = &names, .value_len = -1 });
+    pass_time();
+    pass_time();
+    assert_non_null(next_question());
+    assert_int_equal(next_question()->flags & (UNWATCH_DATA | UNWATCH_CHILDREN), flags);
+    answer_rc("unwatch /g", ZOK);
+}
+
+static void test_watch_of_a_stat_that_finds_no_inode_is_removed(void **state)
+{
+    (void)state;
+    expect_removal_after_late_reply(fetch_request_stat, "stat /g", UNWATCH_DATA);
+}
+
+static void test_watch_of_a_value_that_finds_no_inode_is_removed(void **state)
+{
+    (void)state;
+    expect_removal_after_late_reply(fetch_request_value, "data /g", UNWATCH_DATA);
+}
+
+static void test_watch_of_a_listing_that_finds_no_inode_is_removed(void **state)
+{
+    (void)state;
+    expect_removal_after_late_reply(fetch_request_children, "names /g", UNWATCH_CHILDREN);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, world_end)
@@ -167,6 +218,9 @@ int main(void)
         TEST(test_read_in_flight_is_repeated_when_the_watch_of_its_tree_is_removed),
         TEST(test_watch_of_a_file_is_removed_after_the_watch_of_its_tree_has_ended),
         TEST(test_child_watch_of_a_subdirectory_is_removed_after_the_tree_watch_has_ended),
+        TEST(test_watch_of_a_stat_that_finds_no_inode_is_removed),
+        TEST(test_watch_of_a_value_that_finds_no_inode_is_removed),
+        TEST(test_watch_of_a_listing_that_finds_no_inode_is_removed),
         TEST(test_takeover_state_learns_that_a_listing_is_no_longer_watched),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
