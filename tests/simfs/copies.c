@@ -110,3 +110,9 @@ void copies_check(void)
         }
     }
 }
+
+bool copies_is_unfinished(const char *path)
+{
+    const struct entry *e = ensemble_entry(path);
+    return e->is_there && unfinished_mark_is(e->stat.version, e->stat.czxid, e->stat.mzxid);
+}

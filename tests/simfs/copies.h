@@ -12,6 +12,8 @@
  *
  * A takeover on the watcher's machine can repeat an event.
  */
+#include <stdbool.h>
+
 struct inotify_news;
 
 extern const char copies_path[];
@@ -26,5 +28,8 @@ void copies_hear(const struct inotify_news *news);
 void copies_check_events(void);
 /* Checks the znodes when all is calm. */
 void copies_check(void);
+
+/* Returns true if the ensemble has a znode at this path that is marked as unfinished. */
+bool copies_is_unfinished(const char *path);
 
 #endif

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "fusefs/core/core.h"
+#include "fusefs/core/notify/notification.h"
 #include "fusefs/core/tree/inode.h"
 #include "fusefs/runtime/runtime.h"
+#include "tests/simfs/copies.h"
 #include "tests/simfs/exemptions.h"
 #include "tests/simfs/fiber.h"
 #include "tests/simfs/machine.h"
@@ -48,11 +50,20 @@ static void check_watch(void *arg, const char *path, int kinds)
     }
 }
 
+/* Returns true if the inode's only event waits for the first save of a znode that is still marked as
+ * unfinished, as it is after a failed save. A program can always be watching the root. */
+static bool awaits_first_save(const struct inode *inode)
+{
+    const struct fs_notification *n = inode->events;
+    return n && !n->next && n->type == NOTIFICATION_HELD && copies_is_unfinished(inode->path);
+}
+
 static void check_nothing_held(const struct machine *m)
 {
     list_for_each (l, &inodes_of(m)->all) {
         const struct inode *inode = list_entry(l, struct inode, all);
-        unsigned own = inode->parent ? 0 : 1; /* the table holds its root */
+        /* The table holds its root, and an event holds its inode. */
+        unsigned own = !inode->parent || awaits_first_save(inode) ? 1 : 0;
         if (inode->refs > own || inode->dead || strchr(inode->path + 1, '/')) {
             timeline_fail("machine %d keeps %s with %u references, though nobody uses it", m->index,
                           inode->path, inode->refs);
