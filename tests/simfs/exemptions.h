@@ -12,7 +12,7 @@ enum exemption {
     /* docs/dev/mount.md, "The page cache". A cached read that overlaps an invalidation */
     EXEMPT_SHORT_OR_PADDED, /* ends early, or is padded with zeros */
     EXEMPT_OLD_VERSION,     /* repeats the old version */
-    EXEMPT_NEW_TAIL,        /* continues the old version with the end of the new one */
+    EXEMPT_NEW_TAIL,        /* continues the old version with the end of the new one, which can be padded */
     /* The same section: several cached readers, or a local write, can mix two versions. */
     EXEMPT_SHARED_PAGES,
     /* docs/mount/semantics.md: the writer's host reads a new file as it is being written, */

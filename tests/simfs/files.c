@@ -322,8 +322,13 @@ static bool is_moment(int file)
     return has_pages() && timeline_now_us() - since_us < (is_long ? LONG_PASS_US : MOMENT_US);
 }
 
-/* Whether the bytes are one whole version, followed by the rest of a later and longer one. */
-static bool has_new_tail(const struct entry *e, const char *bytes, int len)
+/* The moments of the two versions that a pass has joined. */
+struct splice {
+    ssize_t head_at, tail_at;
+};
+
+/* Whether the bytes are one whole version, followed by the rest of a later and longer one. If so, it fills in *out. */
+static bool has_new_tail(const struct entry *e, const char *bytes, int len, struct splice *out)
 {
     int head = RECORD_BYTES;
     while (head < len && is_of_one(bytes, head + RECORD_BYTES)) {
@@ -335,10 +340,33 @@ static bool has_new_tail(const struct entry *e, const char *bytes, int len)
     }
     char longer[2 * VALUE_BYTES_MAX];
     put_records(longer, serial, len / RECORD_BYTES);
-    ssize_t old_at = find_moment(e, true, ensemble_hash(bytes, head));
+    out->head_at = find_moment(e, true, ensemble_hash(bytes, head));
+    out->tail_at = find_moment(e, true, ensemble_hash(longer, len));
     return len % RECORD_BYTES == 0 &&
-           memcmp(longer + head, bytes + head, (size_t)(len - head)) == 0 && old_at >= 0 &&
-           old_at < find_moment(e, true, ensemble_hash(longer, len));
+           memcmp(longer + head, bytes + head, (size_t)(len - head)) == 0 && out->head_at >= 0 &&
+           out->head_at < out->tail_at;
+}
+
+/* Whether the bytes are a version with a new tail, padded with zeros to the size of a version between those two. The kernel
+ * keeps that size if an invalidation overlaps the short read of the tail. */
+static bool has_padded_tail(const struct entry *e, const char *bytes, int len)
+{
+    int unpadded = (int)strnlen(bytes, (size_t)len);
+    for (int i = unpadded; i < len; i++) {
+        if (bytes[i] != '\0') {
+            return false;
+        }
+    }
+    struct splice splice;
+    if (!has_new_tail(e, bytes, unpadded, &splice)) {
+        return false;
+    }
+    for (ssize_t i = splice.head_at + 1; i < splice.tail_at; i++) {
+        if (e->moments[i].is_there && e->moments[i].len == len) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns the exemption for a pass whose bytes the file has never had, or EXEMPTION_COUNT. */
@@ -359,7 +387,10 @@ static enum exemption find_exemption(const struct look *l, const char *bytes, in
     if (way == IN_PIECES && !is_only_user(l)) {
         return EXEMPT_SHARED_PAGES;
     }
-    if (way == IN_PIECES && has_new_tail(ensemble_entry(file_paths[l->file]), bytes, len)) {
+    const struct entry *e = ensemble_entry(file_paths[l->file]);
+    struct splice splice;
+    if (way == IN_PIECES &&
+        (has_new_tail(e, bytes, len, &splice) || has_padded_tail(e, bytes, len))) {
         return EXEMPT_NEW_TAIL;
     }
     return EXEMPTION_COUNT;
