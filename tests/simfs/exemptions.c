@@ -22,6 +22,7 @@ static const char *const names[EXEMPTION_COUNT] = {
     [EXEMPT_DENIED_AS_STALE] = "denied-as-stale",
     [EXEMPT_PADDED_IN_TAKEOVER] = "padded-in-takeover",
     [EXEMPT_PADDED_AFTER_REFUSAL] = "padded-after-refusal",
+    [EXEMPT_PADDED_BY_REREAD] = "padded-by-reread",
     [EXEMPT_SIZE_WHILE_OFFLINE] = "size-while-offline",
     [EXEMPT_SIZE_BEFORE_SCAN] = "size-before-scan",
     [EXEMPT_UNHEARD_DELETION] = "unheard-deletion",

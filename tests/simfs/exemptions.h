@@ -29,6 +29,7 @@ enum exemption {
     /* docs/dev/mount.md, "The kernel's size": a new daemon's invalidation can pad a sendfile that is under way. */
     EXEMPT_PADDED_IN_TAKEOVER,
     EXEMPT_PADDED_AFTER_REFUSAL, /* so can that of the mode, after the ACL has refused a write */
+    EXEMPT_PADDED_BY_REREAD,     /* and that of a file whose reread has to wait in the background queue */
     /* Although it has just taken a mkdir lock, a program sees an old size */
     EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that has no connection */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */

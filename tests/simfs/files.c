@@ -522,7 +522,8 @@ void file_send(int file)
     bool is_last = call_read(fd, sent, RECORD_BYTES) == RECORD_BYTES && e->is_there &&
                    e->stat.dataLength >= RECORD_BYTES && memcmp(sent, e->data, RECORD_BYTES) == 0;
     call_rewind(fd);
-    int len = (int)call_sendfile(fd, sent, sizeof(sent));
+    bool has_met_reread;
+    int len = (int)call_sendfile(fd, sent, sizeof(sent), &has_met_reread);
     call_close(fd);
     bool is_quiet = moments == e->count && changes == d->writes.begun + d->removals.begun;
     if (has_arrived && is_last && is_quiet && len >= 0 &&
@@ -533,6 +534,10 @@ void file_send(int file)
         }
         if (follows_refusal && is_value_with_zeros(e, sent, len)) {
             exemption_use(EXEMPT_PADDED_AFTER_REFUSAL);
+            return;
+        }
+        if (has_met_reread && is_value_with_zeros(e, sent, len)) {
+            exemption_use(EXEMPT_PADDED_BY_REREAD);
             return;
         }
         timeline_fail("sendfile on machine %d gets %d bytes that are not the %d of %s",

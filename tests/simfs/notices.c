@@ -8,6 +8,9 @@
 
 #include <fuse_lowlevel.h>
 
+#include "fusefs/core/core.h"
+#include "fusefs/core/tree/inode.h"
+#include "fusefs/runtime/runtime.h"
 #include "tests/simfs/inotify_model.h"
 #include "tests/simfs/machine.h"
 #include "tests/simfs/process_model.h"
@@ -43,6 +46,15 @@ static int end_call(struct vnode *take, int rc)
     return rc;
 }
 
+static bool is_reread_queued(const struct vnode *v)
+{
+    if (!v->machine->is_serving) {
+        return false;
+    }
+    const struct inode *inode = inode_find(&v->machine->fs->core->cache.table, v->nodeid);
+    return inode && inode->due;
+}
+
 int __wrap_fuse_lowlevel_notify_inval_inode(struct fuse_session *se, fuse_ino_t ino, off_t off,
                                             off_t len)
 {
@@ -54,6 +66,9 @@ int __wrap_fuse_lowlevel_notify_inval_inode(struct fuse_session *se, fuse_ino_t 
     timeline_note("notice    inode %llu%s", (unsigned long long)ino, off < 0 ? "" : ", pages");
     v->attr_version = ++v->machine->attr_version;
     vnode_doubt(v);
+    if (off < 0 && v->reading > 0 && is_reread_queued(v)) {
+        v->has_met_reread = true;
+    }
     while (off >= 0 && v->reading > 0) {
         fiber_wait(&v->pages_read, -1);
     }

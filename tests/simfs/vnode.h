@@ -33,6 +33,8 @@ struct vnode {
     char (*pages)[PAGE_BYTES]; /* owned; PAGES_MAX of them */
     int reading; /* reads under way for its pages, which stay as long */
     struct waiters pages_read;
+    /* For the checker: a notice of its attributes has overlapped such a read while the daemon had its reread queued. */
+    bool has_met_reread;
     struct list names; /* struct name, of a directory */
     int readers;       /* of the directory's lock */
     bool is_locked;
