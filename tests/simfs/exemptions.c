@@ -25,6 +25,7 @@ static const char *const names[EXEMPTION_COUNT] = {
     [EXEMPT_PADDED_BY_REREAD] = "padded-by-reread",
     [EXEMPT_SIZE_WHILE_OFFLINE] = "size-while-offline",
     [EXEMPT_SIZE_BEFORE_SCAN] = "size-before-scan",
+    [EXEMPT_SHARED_REFUSAL] = "shared-refusal",
     [EXEMPT_UNHEARD_DELETION] = "unheard-deletion",
     [EXEMPT_ABANDONED_WATCH] = "abandoned-watch",
 };

@@ -33,7 +33,9 @@ enum exemption {
     /* Although it has just taken a mkdir lock, a program sees an old size */
     EXEMPT_SIZE_WHILE_OFFLINE, /* from the cache of a mount that has no connection */
     EXEMPT_SIZE_BEFORE_SCAN,   /* after a lost session or a takeover */
-    /* The same section: that holder can write to a file that was recreated while its mount received
+    /* docs/known-faults.md: the holder sees a deleted file, whose one ESTALE another hidden caller has used up. */
+    EXEMPT_SHARED_REFUSAL,
+    /* docs/mount/corner-cases.md: that holder can write to a file that was recreated while its mount received
      * no events. */
     EXEMPT_UNHEARD_DELETION,
     /* docs/dev/testing.md, "Mounts": a read that times out after it was sent leaves its watch. */

@@ -49,6 +49,9 @@ struct machine {
     struct vnode *root;
     uint64_t attr_version;
     struct file *files[FILES_MAX];
+    /* For the checker: the last hidden caller that has got ESTALE, and the inode number of that file. */
+    const struct process *refused_caller;
+    uint64_t refused_st_ino;
 };
 
 extern struct machine machines[MACHINES_MAX];
