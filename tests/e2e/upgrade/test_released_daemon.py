@@ -205,7 +205,7 @@ def test_watchers_and_the_disk_cache_survive_a_takeover_from_a_released_daemon(b
     watcher.wait("app/same", "CLOSE_WRITE")
 
 
-def test_upgrade_keeps_public_files_readable_and_closes_private_ones(bench, new_mount, released):
+def test_upgrade_keeps_public_files_readable_and_private_ones_closed(bench, new_mount, released):
     def reads():
         user = ["setpriv", "--reuid=1001", "--regid=1001", "--clear-groups", "cat"]
         return [bench.run([*user, mount / name], check=False).stdout for name in ("d/public", "d/key", "closed/f")]
@@ -215,9 +215,7 @@ def test_upgrade_keeps_public_files_readable_and_closes_private_ones(bench, new_
     script = "mkdir d; mkdir -m 700 closed; echo 1 >d/public; echo 2 >d/key; echo 3 >closed/f; chmod 600 d/key"
     bench.sh(f"set -e; umask 022; cd {new_mount('writer', options=['posix']).path}; {script}")
     mount = new_mount(program=released, options=[*PATIENT, "allow_other"])
-    assert reads()[0] == "1\n"
+    assert reads() == ["1\n", "", ""]
     mount.program = ZKFS
     mount.take_over()
-    assert reads()[0] == "1\n"
-    mount.sync()
     assert reads() == ["1\n", "", ""]
