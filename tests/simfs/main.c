@@ -12,6 +12,7 @@
 
 #include "common/log.h"
 #include "fusefs/core/base/mutant.h"
+#include "tests/lib/memory_limit.h"
 #include "tests/simfs/ensemble.h"
 #include "tests/simfs/exemptions.h"
 #include "tests/simfs/fiber.h"
@@ -39,6 +40,7 @@ static void run(void *arg)
 /* Exits with 1 if something is wrong. */
 static _Noreturn void live(uint64_t seed, bool is_verbose)
 {
+    memory_limit_set(SIMULATOR_MEMORY_MIB);
     log_set_level(is_verbose ? LOG_DEBUG : LOG_ERROR);
     timeline_begin(seed, is_verbose);
     ensemble_begin();
