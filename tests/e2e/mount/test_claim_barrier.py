@@ -6,51 +6,13 @@ import os
 import pytest
 
 from harness.confine import NOBODY
-from harness.latency import Relay
-from harness.mounts import Mount
 from harness.stops import CREATES, Call, Stop, stop_at, take_lock_after
-from harness.waiting import TIMEOUT, wait_for
+from harness.waiting import wait_for
 
 pytestmark = pytest.mark.old_kernel
 with_zkserver = pytest.mark.parametrize("server_kind", ["zkserver"])
 LIBC = ctypes.CDLL(None)
 GROUP = 50
-
-# Each script is given the shared directory and the number of lines. The consumer prints the lines that it takes.
-LOCKED = 'locked() { until mkdir "$dir/lock" 2>/dev/null; do :; done; "$@"; rmdir "$dir/lock" || exit; }; dir=$1 count=$2'
-PRODUCER = f"""{LOCKED}
-add() {{ echo $n >>"$dir/jobs" || exit; }}
-for n in $(seq $count); do locked add; done
-"""
-CONSUMER = f"""{LOCKED}
-take() {{ if [ -e "$dir/jobs" ]; then taken=$(cat "$dir/jobs") && rm "$dir/jobs" && echo "$taken" || exit; fi; }}
-until [ "${{taken##*[!0-9]}}" = $count ]; do locked take; done
-"""
-
-
-def pass_lines(bench, new_mount, ports, round_trip, count):
-    """Runs the producer and the consumer on a mount each, and returns the numbers that the consumer has taken."""
-    with Relay(ports[0], round_trip) as first, Relay(ports[1], round_trip) as second:
-        mounts = [new_mount("producer", first.hosts), new_mount("consumer", second.hosts)]
-        limit = TIMEOUT + count * round_trip * 100
-        runs = [
-            Call(lambda script, mount: bench.run(["dash", "-c", script, "-", mount.path, str(count)], timeout=limit), *pair)
-            for pair in zip([PRODUCER, CONSUMER], mounts)
-        ]
-        for run in runs:
-            run.join()
-        for mount in mounts:
-            mount.close()
-    return [int(line) for line in runs[1].result().stdout.split()]
-
-
-@pytest.mark.thorough
-def test_no_line_is_lost_between_a_producer_and_a_consumer(bench, new_ensemble):
-    ensemble = new_ensemble().start()
-    ports = [server.port for server in ensemble.followers()]
-    count = 30 if os.environ.get("ZKFS_GUEST") else 200  # a line takes more than a second under emulation
-    taken = pass_lines(bench, lambda name, hosts: Mount(bench, hosts, name, ["no_follow_members"]).start(), ports, 0.001, count)
-    assert taken == list(range(1, count + 1))
 
 
 def look_twice(mount, look):

@@ -467,7 +467,7 @@ def find_wrong_cells(bench, tap, new_mount):
     os.umask(umask)
 
 
-@pytest.mark.old_kernel
+@pytest.mark.guest
 @pytest.mark.parametrize(
     "options, order, change",
     [
@@ -480,10 +480,11 @@ def find_wrong_cells(bench, tap, new_mount):
     ],
 )
 def test_every_call_after_a_mkdir_lock(find_wrong_cells, options, order, change):
+    """The whole matrix below is too slow under emulation, so the old kernel gets these rows of it."""
     assert find_wrong_cells(options, "mkdir", order, [change]) == {}
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options, lock, order",
     [

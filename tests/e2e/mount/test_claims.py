@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a program sees after it has locked with mkdir or O_EXCL, and what such a lock must not change for other programs."""
+import contextlib
 import ctypes
 import errno
 import os
@@ -15,8 +16,15 @@ pytestmark = [pytest.mark.old_kernel, pytest.mark.parametrize("server_kind", ["z
 IN_MODIFY = 2
 
 
-def open_exclusively(path):
-    os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
+@pytest.fixture(params=["mkdir", "O_EXCL"])
+def take(request, new_mount):
+    """A file stays open, because its close sends a request, which would wait behind those that the tap holds."""
+    with contextlib.ExitStack() as files:
+
+        def open_exclusively(path):
+            files.callback(os.close, os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
+
+        yield os.mkdir if request.param == "mkdir" else open_exclusively
 
 
 def let_the_kernel_cache(mount, *names):
@@ -29,31 +37,22 @@ def let_the_kernel_cache(mount, *names):
 
 @pytest.mark.watches
 @pytest.mark.settings("host", "pid-namespace", "page_cache")
-@pytest.mark.parametrize("take", [os.mkdir, open_exclusively])
-def test_holder_of_a_claim_sees_the_last_holders_sizes_and_deletions(tap, new_mount, zk, take):
+def test_holder_of_a_claim_sees_the_last_holders_changes(tap, new_mount, zk, take):
     """The setting "user" is left out, because with allow_other the open itself would wait behind the held request."""
-    zk.create("/d/log", b"line\n", makepath=True)
-    zk.create("/d/job", b"x")
+    for path in "/d/log", "/d/job", "/e/other":
+        zk.create(path, b"line\n", makepath=True)
     mount = new_mount(hosts=tap.hosts)
-    let_the_kernel_cache(mount, "d/log", "d/job")
+    names = "d/job", "d/done", "e/done"
+    let_the_kernel_cache(mount, "d/log", *names)
 
     def change():
         zk.set("/d/log", b"line\nline\n")
         zk.delete("/d/job")
+        zk.create("/d/done", b"x")
+        zk.create("/e/done", b"x")
 
-    looks = [lambda: (mount / "d/log").stat().st_size, (mount / "d/job").exists]
-    assert take_lock_after(tap, mount, take, change, looks) == [10, False]
-
-
-@pytest.mark.watches
-@pytest.mark.settings()
-@pytest.mark.parametrize("name", ["d/done", "e/done"])
-def test_holder_of_a_claim_finds_a_new_file(tap, new_mount, zk, name):
-    for path in "/d/other", "/e/other":
-        zk.create(path, b"x", makepath=True)
-    mount = new_mount(hosts=tap.hosts)
-    let_the_kernel_cache(mount, name)
-    assert take_lock_after(tap, mount, os.mkdir, lambda: zk.create(f"/{name}", b"x"), [(mount / name).exists]) == [True]
+    looks = [lambda: (mount / "d/log").stat().st_size, *((mount / name).exists for name in names)]
+    assert take_lock_after(tap, mount, take, change, looks) == [10, False, True, True]
 
 
 def test_watch_on_a_replaced_file_fails_once_after_a_mkdir(tap, new_mount, zk):

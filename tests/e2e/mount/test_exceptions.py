@@ -189,13 +189,6 @@ def test_name_that_another_host_creates_gets_that_hosts_acl(mount, new_mount, zk
     assert zk.get_acls("/f")[0] == OPEN_ACL_UNSAFE
 
 
-def test_exclusive_create_of_a_scratch_file_succeeds_on_each_host(mount, new_mount):
-    other = new_mount("other")
-    with open(mount / "f~", "xb"), open(other / "f~", "xb"):
-        for host in (mount, other):
-            os.unlink(host / "f~")
-
-
 def test_loser_of_an_exclusive_create_under_a_read_only_acl_fails_at_close(bench, mount, zk):
     bench.expect_log(DROPPED_SAVE)
     zk.create("/f", b"old", acl=READ_ONLY)

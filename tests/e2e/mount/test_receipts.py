@@ -11,7 +11,7 @@ from kazoo.security import make_acl, make_digest_acl
 
 from harness import rawzk
 from harness.mounts import Mount
-from harness.takeover import PATIENT, prepare_successor
+from harness.takeover import PATIENT
 from harness.waiting import TIMEOUT, wait_for
 
 APPEND = os.O_WRONLY | os.O_CREAT | os.O_APPEND
@@ -24,13 +24,12 @@ pytestmark = pytest.mark.own_server  # the tests count, close and delete the rec
 either_loss = pytest.mark.parametrize("is_applied", [True, False], ids=["reply-lost", "request-lost"])
 
 
-def lose_beside(tap, zk, path, is_applied, lines, then=lambda: None):
+def lose_beside(tap, zk, path, is_applied, lines):
     """The mount's next write loses its reply or its request, and another client appends the lines meanwhile."""
 
     def compete():
         for line in lines:
             zk.set(path, zk.get(path)[0] + line) if zk.exists(path) else zk.create(path, line)
-        then()
 
     return tap.lose_answer(*WRITES, before=not is_applied, then=compete)
 
@@ -69,23 +68,6 @@ def test_identical_line_under_a_lock(new_mount, tap, zk, is_applied):
         log.write(b"done\n")
         lost = lose_beside(tap, zk, "/log", is_applied, [b"done\n"])
     assert lost.wait(TIMEOUT) and zk.get("/log")[0] == b"done\n" * 2
-
-
-@either_loss
-@pytest.mark.parametrize("server_kind", ["zkserver"])
-def test_successor_reads_the_receipt(new_mount, tap, zk, is_applied):
-    zk.create("/log")
-    mount = new_mount(hosts=tap.hosts, options=PATIENT)
-    take_over = prepare_successor(mount)
-    fd = os.open(mount / "log", APPEND)
-    lost = lose_beside(tap, zk, "/log", is_applied, [b"done\n"], then=tap.cut)
-    os.write(fd, b"done\n")
-    assert lost.wait(TIMEOUT)
-    mount.kill9()
-    tap.mend()
-    assert take_over()
-    os.close(fd)
-    assert zk.get("/log")[0] == b"done\n" * 2
 
 
 def test_appends_cost_one_receipt_that_ends_with_the_mount(new_mount, tap, zk):

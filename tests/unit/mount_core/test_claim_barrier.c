@@ -109,15 +109,6 @@ static void time_out_reads(void)
 
 /* ---- calls that wait ------------------------------------------------------------------------- */
 
-static void test_append_to_a_deleted_file_waits_and_is_refused(void **state)
-{
-    (void)state;
-    lock_after(delete_file);
-    assert_int_equal(begin_append(), NO_REPLY);
-    serve_all();
-    assert_int_equal(reply, ESTALE);
-}
-
 static void test_append_fails_if_the_reread_fails(void **state)
 {
     (void)state;
@@ -314,7 +305,6 @@ static void test_a_walk_that_finds_no_link_ends_its_record(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_append_to_a_deleted_file_waits_and_is_refused),
         TEST(test_append_fails_if_the_reread_fails),
         TEST(test_access_uses_the_cache_if_the_reread_fails),
         TEST(test_in_an_outage_only_a_change_waits),

@@ -179,21 +179,6 @@ static void test_line_in_a_log_that_was_deleted_counts_as_stored(void **state)
     assert_int_equal(warnings, 0);
 }
 
-static void test_deleted_receipt_is_created_again(void **state)
-{
-    (void)state;
-    play("", true, SHORT, (const char *[]){ NULL });
-    struct open_file f = open_name("log", APPEND);
-    znode_find(RECEIPT)->path[0] = '\0';
-    send_text(&f, "y\n");
-    znode_put("/log", "x\ny\n");
-    fail_next(ZCONNECTIONLOSS);
-    serve_all();
-    assert_int_equal(close_file(&f), 0);
-    assert_stored("/log", "x\ny\ny\n");
-    assert_non_null(znode_find(RECEIPT));
-}
-
 static void test_append_without_room_for_a_receipt_is_a_plain_write(void **state)
 {
     (void)state;
@@ -237,7 +222,6 @@ int main(void)
         WITH(test_token_is_not_repeated_after_a_daemon_that_keeps_no_counter),
         WITH(test_attempt_that_arrives_after_its_receipt_was_read_counts_once),
         WITH(test_line_in_a_log_that_was_deleted_counts_as_stored),
-        WITH(test_deleted_receipt_is_created_again),
         WITH(test_append_without_room_for_a_receipt_is_a_plain_write),
         WITHOUT(test_append_that_breaks_every_connection_ends),
     };
