@@ -50,7 +50,7 @@ def test_rollback_goes_past_a_host_that_stays_stuck(ctl, mount, zk):
     assert not zk.exists("/rollout/tolerated")
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_rollback_of_a_directory_goes_past_a_stuck_host(bench, ctl, mount, zk):
     group = Group(ctl, mount, first=make(bench, "one", {"main": b"1"})).start(4)
     publisher = reject_and_hold(group, zk, make(bench, "two", {"main": b"2"}))
@@ -58,7 +58,7 @@ def test_rollback_of_a_directory_goes_past_a_stuck_host(bench, ctl, mount, zk):
     assert publisher.wait() == 1 and [ctl.lines(f"{name}/main") for name in HEALTHY] == [["1"]] * 3
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.parametrize("remedy", ["--tolerate", "--retry"])
 def test_rollback_stops_at_a_second_sick_host_and_names_the_remedies(ctl, mount, zk, remedy):
     group = Group(ctl, mount).start(4)
@@ -79,7 +79,7 @@ def test_rollback_stops_at_a_second_sick_host_and_names_the_remedies(ctl, mount,
     assert group.publish("v1", remedy, *[1] * (remedy == "--tolerate")).returncode == status and group.having("v1") == 3
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_previous_value_that_was_held_is_tried_on_one_host(ctl, mount, zk):
     group = Group(ctl, mount).start(4)
     group.mark("waits", *HEALTHY)
@@ -92,7 +92,7 @@ def test_previous_value_that_was_held_is_tried_on_one_host(ctl, mount, zk):
     assert (publisher.wait(), group.ran("bad")) == (1, 1)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_publisher_that_may_not_write_the_turn_files_ends_the_rollback(ctl, mount, new_mount, zk):
     group = Group(ctl, mount, followed=[log_in(ctl.bench, new_mount, "hosts")]).start(4)
     zk.set_acls("/rollout/turns/1", [make_acl("world", "anyone", read=True), make_acl("digest", credential("hosts"), all=True)])
@@ -101,7 +101,7 @@ def test_publisher_that_may_not_write_the_turn_files_ends_the_rollback(ctl, moun
     assert (publisher.wait(), group.having("v2"), zk.get("/conf")[0]) == (1, 3, b"v1\n") and "cannot end a hold" in publisher.log()
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_publisher_with_a_private_acl_leaves_the_turns_usable(ctl, mount, new_mount, zk):
     """The queue of a turn's lock gets the ACL of the mount that creates it."""
     group = Group(ctl, mount).start(4)

@@ -76,7 +76,7 @@ def test_stalled_reader_does_not_stop_the_group_and_learns_of_the_gap(ctl, mount
     assert log.seen.count(NOTICE) == 1
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_once_drops_output_only_in_its_turn(mount, zk, log):
     follower = log.follow("--group", mount / "rollout", "--once")
     await_applied_turn(zk)
@@ -86,21 +86,21 @@ def test_once_drops_output_only_in_its_turn(mount, zk, log):
     assert follower.wait() == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_reload_can_print_more_than_a_default_pipe_holds_while_the_reader_is_stalled(mount, zk, log):
     log.path.write_bytes(b"." * PAGE)
     log.follow("--group", mount / "rollout", lines=40000)
     await_applied_turn(zk)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_sigterm_ends_the_wait_for_a_stalled_reader(mount, log):
     follower = log.follow("--group", mount / "rollout", timeout="1h")
     await_blocked(follower)
     assert follower.terminate() == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_sigterm_ends_the_wait_of_once_after_its_turn(mount, zk, log):
     follower = log.follow("--group", mount / "rollout", "--once")
     await_applied_turn(zk)
@@ -108,7 +108,7 @@ def test_sigterm_ends_the_wait_of_once_after_its_turn(mount, zk, log):
     assert follower.terminate() == 0
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_reader_that_needs_longer_than_the_timeout_for_one_page_loses_nothing(mount, log):
     log.path.write_bytes(b"." * PAGE)
     log.follow("--group", mount / "rollout")
@@ -117,14 +117,14 @@ def test_reader_that_needs_longer_than_the_timeout_for_one_page_loses_nothing(mo
     assert EXPECTED in log.seen and NOTICE not in log.seen
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_reader_that_needs_longer_than_the_timeout_for_the_whole_output_loses_nothing(mount, log):
     follower = log.follow("--group", mount / "rollout", "--once")
     wait_for("the reader has everything", lambda: b": applied" in log.read() or NOTICE in log.seen, pause=0.3)
     assert follower.wait() == 0 and EXPECTED in log.seen
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_another_writer_does_not_hide_that_the_reader_is_stalled(mount, zk, log):
     log.path.write_bytes(b".")
     log.add_writer("while printf .; do sleep 0.3; done")
@@ -132,7 +132,7 @@ def test_another_writer_does_not_hide_that_the_reader_is_stalled(mount, zk, log)
     await_applied_turn(zk)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_follower_gets_its_share_of_a_slow_pipe_that_another_writer_keeps_full(mount, log):
     """The reader's pauses are longer than LOOK_MS of error_stream.c."""
     await_blocked(log.add_writer("exec yes"))
@@ -140,7 +140,7 @@ def test_follower_gets_its_share_of_a_slow_pipe_that_another_writer_keeps_full(m
     wait_for("the follower's line has arrived", lambda: b"conf: applied\n" in log.read(), pause=2.5)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_follower_without_a_group_waits_for_its_reader(bench, mount, zk, log):
     """A follower in a group shares the pipe, and gives up on it. That shows that the timeout has passed."""
     lone = log.follow("--once")
@@ -151,7 +151,7 @@ def test_follower_without_a_group_waits_for_its_reader(bench, mount, zk, log):
     log.await_text(f"\n{LINES}\n".encode())
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_log_file_that_pauses_for_longer_than_the_timeout_stays_exact(bench, ctl, mount, new_mount, tap, zk):
     """A file has no reader, and an interrupted write to it may be stored anyway."""
     mount.write("conf", b"v1\n")

@@ -36,7 +36,7 @@ def test_good_version_passes_a_sick_host_and_bad_version_stops_early(ctl, mount,
     assert (plain.returncode, group.ran("bad again"), plain.stdout.count(" held: ")) == (1, 1, 4), "a tolerance belongs to one command"
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_tolerance_on_an_ensemble(bench, ctl, new_ensemble):
     ensemble = new_ensemble(["zkserver"] * 3).start()
     mounts = [Mount(bench, server.hosts, f"mnt{n}").start() for n, server in enumerate(ensemble.servers)]
@@ -140,7 +140,7 @@ def test_host_that_dies_in_its_turn_is_printed_once(bench, ctl, mount):
     assert publisher.wait() == 0 and publisher.log().count("h0 failed") == 1, publisher.log()
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 @pytest.mark.own_server(tickTime=500, maxSessionTimeout=60000)
 def test_host_whose_session_expires_in_its_turn_is_tolerated(bench, ctl, new_mount, tap):
     bench.expect_log(BROKEN_LINE, LOST_SESSION)

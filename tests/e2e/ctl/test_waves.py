@@ -17,7 +17,7 @@ NAMES = ["canary", "east", "west"]
 VERIFY = "while [ -e hold-{0} ]; do touch busy; sleep 0.05; done; [ ! -e sick-{0} ] && ! grep -Rq -e bad -e not-{0} {0}"
 KILL_AFTER_EAST = "[ $WAVE != east ] || kill -9 $PPID"
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -22,5 +22,5 @@ The others, by subject. Each begins with a description.
     other programs:   apaches_shell, curator, java, maven, applications, npm, browser, releases
     stored data:      samples
     the manual:       pages, transcript, terminal
-    the test run:     suites, selection, changes, privileges, priority, sanitizers, reaper, inner_run
+    the test run:     suites, draw, selection, changes, privileges, priority, sanitizers, reaper, inner_run
 """

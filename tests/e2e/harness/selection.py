@@ -3,18 +3,16 @@
 import functools
 import inspect
 import re
+import subprocess
 
 import pytest
 
 from .bench import REPO
+from .draw import draw
 from .suites import MARKED_DIRECTORIES, NEED_A_REASON, SUITES, suites_of
 
 # The names by which tests reach Java and the KDC, which make test does not install.
 NEED_SERVERS = {"APACHE_CLASSPATH", "apaches_shell", "Realm"}
-# {FILE::FUNCTION: the pattern of its slow cases}
-SLOWEST = dict(re.findall(r"^(\S+::\w+) ?(.*)", (REPO / "tests/e2e/slowest.txt").read_text(), re.M))
-# Each entry is FILE::FUNCTION.
-THOROUGH = set(re.findall(r"^\S+::\w+", (REPO / "tests/e2e/thorough.txt").read_text(), re.M))
 
 
 def pytest_addoption(parser):
@@ -60,15 +58,23 @@ def pytest_itemcollected(item):
     fixtures = [definitions[-1].func for definitions in item._fixtureinfo.name2fixturedefs.values()]
     if any(map(needs_servers, [item.function, *fixtures])):
         item.add_marker("programs")
-    function, _, case = item.nodeid.partition("[")
-    if function in SLOWEST and re.match(SLOWEST[function], case) and not item.get_closest_marker("no_sanitizer"):
-        item.add_marker("slow")
-    if function in THOROUGH:
-        item.add_marker("thorough")
+
+
+def markers_of(item):
+    return {mark.name for mark in item.iter_markers()}
 
 
 def suites_with(item):
-    return suites_of(mark.name for mark in item.iter_markers())
+    return suites_of(markers_of(item))
+
+
+def mark_drawn_cases(items):
+    """A tree without git, such as an unpacked tarball, always has the same draw."""
+    commit = subprocess.run(["git", "-c", "safe.directory=*", "rev-parse", "HEAD"], cwd=REPO, capture_output=True, text=True).stdout
+    drawn = draw({item.nodeid: markers_of(item) for item in items}, commit)
+    for item in items:
+        if item.nodeid in drawn:
+            item.add_marker(drawn[item.nodeid])
 
 
 def marker_errors(item):
@@ -81,8 +87,10 @@ def marker_errors(item):
         yield "no suite runs a test with these markers"
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    """A test with marker errors stays in every suite, and fails there."""
+    """The draw comes before -k and -m select. A test with marker errors stays in every suite, and fails there."""
+    mark_drawn_cases(items)
     if suite := config.getoption("--suite"):
         others = {i for i in items if suite not in suites_with(i) and not any(marker_errors(i))}
         config.hook.pytest_deselected(items=list(others))

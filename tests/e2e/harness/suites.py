@@ -18,21 +18,21 @@ def is_own(marks: Set[str]) -> bool:
     return not marks & (RELEASE_ONLY | {"apache"})
 
 
-def is_on_release_build(marks: Set[str]) -> bool:
-    """Whether CI runs the test on the release build, either in make test or in make check-ci."""
+def is_quick(marks: Set[str]) -> bool:
     return is_own(marks) and not marks & {"slow", "programs"}
 
 
-def is_thorough(marks: Set[str]) -> bool:
-    return is_on_release_build(marks) and "thorough" in marks
+def is_for_asan(marks: Set[str]) -> bool:
+    return is_own(marks) and "no_sanitizer" not in marks
 
 
 def is_for_tsan(marks: Set[str]) -> bool:
-    return is_own(marks) and "threads" in marks and not marks & {"no_sanitizer", "no_tsan"}
+    return is_for_asan(marks) and "threads" in marks and "no_tsan" not in marks
 
 
-def is_slow_setting(marks: Set[str]) -> bool:
-    return {"settings", "slow"} <= marks
+def is_drawn(marks: Set[str]) -> bool:
+    """Whether CI runs the case under a sanitizer, as draw.py has decided for this commit."""
+    return bool(marks & {"drawn_asan", "drawn_tsan"})
 
 
 def is_apache(marks: Set[str]) -> bool:
@@ -40,19 +40,20 @@ def is_apache(marks: Set[str]) -> bool:
 
 
 SUITES: Dict[str, Callable[[Set[str]], bool]] = {
-    "quick": lambda m: is_on_release_build(m) and "thorough" not in m,
-    "thorough": is_thorough,
-    "asan": lambda m: is_own(m) and not is_thorough(m) and "no_sanitizer" not in m,
-    "tsan": lambda m: is_for_tsan(m) and not is_slow_setting(m),
-    # What CI has no time for.
-    "sanitizers:asan": lambda m: is_thorough(m) and "no_sanitizer" not in m,
-    "sanitizers:tsan": lambda m: is_for_tsan(m) and is_slow_setting(m),
+    "quick": is_quick,
+    # CI runs these five, which have no case in common.
+    "quick:undrawn": lambda m: is_quick(m) and not is_drawn(m),
+    "slow": lambda m: is_own(m) and not is_quick(m) and not is_drawn(m),
+    "asan": lambda m: "drawn_asan" in m,
+    "tsan": lambda m: "drawn_tsan" in m,
     "apache-ci": lambda m: is_apache(m) and "apache_ci" in m and "no_sanitizer" not in m,
+    "sanitizers:asan": is_for_asan,
+    "sanitizers:tsan": is_for_tsan,
     "apache": is_apache,
     "apache-versions": lambda m: "apache_versions" in m and not m & RELEASE_ONLY,
     **{f"apache-versions:{v}": lambda m: is_apache(m) and "apache_old" in m for v in OLD_VERSIONS},
     "tree-watch": lambda m: is_own(m) and "watches" in m,
-    "old-kernel": lambda m: "guest" in m or (is_on_release_build(m) and "old_kernel" in m),
+    "old-kernel": lambda m: "guest" in m or (is_quick(m) and "old_kernel" in m),
     "interop": lambda m: "interop" in m,
     "applications": lambda m: "applications" in m and "curator" not in m,
     "applications:curator": lambda m: "applications" in m and "curator" in m,

@@ -205,7 +205,7 @@ def test_couriers_take_only_the_tasks_that_a_reconnect_does_not_need(bench, moun
             wait_for("a courier", lambda: couriers(mount), ignoring=NO_FILE)
 
 
-@pytest.mark.thorough
+@pytest.mark.slow
 def test_a_courier_starts_once_a_shortage_of_tasks_is_over(bench, mount_as_user, uid, zk):
     mount = mount_as_user("localhost")
 

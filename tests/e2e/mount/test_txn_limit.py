@@ -96,7 +96,7 @@ def stay_silent(*_):
 
 
 @LOW_LIMIT
-@pytest.mark.parametrize("reaction", [None, hang_up, pytest.param(stay_silent, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("reaction", [None, hang_up, pytest.param(stay_silent, marks=pytest.mark.slow)])
 def test_3_4_gets_a_long_write_only_while_it_says_that_it_skips_acls(bench, server, zk, reaction):
     """Without a reaction of the relay, the server answers as one that checks ACLs."""
     bench.expect_log(REFUSED, UPDATE_REFUSED, BROKEN_LINE)

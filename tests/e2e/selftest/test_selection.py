@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """No test is left out silently."""
+import itertools
+import re
+
 import pytest
 
-from harness.bench import REPO
+from harness.draw import draw
 from harness.inner_run import run_alone
-from harness.selection import SLOWEST, THOROUGH
 from harness.suites import suites_of
 
 pytestmark = pytest.mark.slow
@@ -14,46 +16,65 @@ import pytest
 def test_with_apache_in_its_name(): pass
 @pytest.mark.parametrize("kinds", [["zkserver"], ["zkserver", "apache"]], ids=["ours", "mixed"])
 def test_kinds(kinds): assert "apache" not in kinds
-@pytest.mark.slow
-@pytest.mark.no_sanitizer("a reason")
-def test_in_no_suite(): pass
 @pytest.mark.no_sanitizer
 def test_without_a_reason(): pass
 def test_without_its_marker(new_server): new_server("apache").start()
 """
 
-
-def test_unmarked_test_runs_in_make_test_and_under_asan():
-    assert suites_of([]) == ["quick", "asan"]
-
-
-def test_thorough_test_still_runs_on_the_release_build():
-    assert suites_of(["thorough"]) == ["thorough", "sanitizers:asan"]
-    assert suites_of(["thorough", "no_sanitizer", "old_kernel"]) == ["thorough", "old-kernel"]
+SUITES_OF_CI = {"quick:undrawn", "slow", "asan", "tsan", "apache-ci"}
+MARKERS = ("slow", "programs", "threads", "no_sanitizer", "no_tsan")
+MIXTURES = [set(marks) for count in range(len(MARKERS) + 1) for marks in itertools.combinations(MARKERS, count)]
 
 
-@pytest.mark.parametrize("marker", ["slow", "programs"])
-def test_thorough_test_that_ci_leaves_off_the_release_build_runs_under_asan(marker):
-    assert suites_of(["thorough", marker]) == ["asan"]
+def suites_in_ci(cases, seed):
+    """Takes the markers of each case of one function, and returns the suites in which CI runs each."""
+    named = {f"test_x.py::test_x[{n}]": marks for n, marks in enumerate(cases)}
+    drawn = draw(named, seed)
+    return [sorted(SUITES_OF_CI.intersection(suites_of({*marks, drawn.get(name, "")}))) for name, marks in named.items()]
 
 
-def test_each_setting_runs_under_tsan_before_a_release():
-    assert suites_of(["threads", "settings"]) == ["quick", "asan", "tsan"]
-    assert suites_of(["threads", "settings", "slow"]) == ["asan", "sanitizers:tsan"]
+def test_ci_runs_each_case_once_and_each_function_under_asan():
+    for seed, cases in enumerate(itertools.product(MIXTURES, repeat=2)):
+        suites = suites_in_ci(cases, seed)
+        assert [len(of_case) for of_case in suites] == [1, 1], cases
+        assert suites.count(["asan"]) == any("no_sanitizer" not in marks for marks in cases), cases
+        for marks, (suite,) in zip(cases, suites):
+            assert "no_sanitizer" not in marks or suite in ("quick:undrawn", "slow"), cases
+            assert suite != "tsan" or ("threads" in marks and "no_tsan" not in marks), cases
 
 
-@pytest.mark.parametrize("listed", [SLOWEST, THOROUGH], ids=["slowest", "thorough"])
-def test_the_listed_tests_exist(listed):
-    assert listed
-    for file, function in (name.split("::") for name in listed):
-        assert f"\ndef {function}(" in (REPO / "tests/e2e" / file).read_text(), function
+def test_function_with_threads_has_a_case_under_each_sanitizer():
+    assert sorted(suites_in_ci([{"threads"}] * 3, "commit")) == [["asan"], ["quick:undrawn"], ["tsan"]]
+
+
+def test_each_case_is_drawn_at_some_commit():
+    assert {suites_in_ci([set()] * 8, seed).index(["asan"]) for seed in range(100)} == set(range(8))
+
+
+def test_case_with_apache_does_not_replace_ours_under_asan():
+    for seed in range(10):
+        assert suites_in_ci([{"apache", "apache_ci"}, {"apache_ci"}, {"apache"}], seed) == [["apache-ci"], ["asan"], []]
+
+
+def test_make_test_and_the_release_tier_do_not_depend_on_the_draw():
+    for drawn in "drawn_asan", "drawn_tsan", "":
+        assert {"quick", "sanitizers:asan", "sanitizers:tsan"} <= set(suites_of(["threads", drawn]))
+
+
+def test_suites_of_separate_runs_divide_the_cases(tmp_path):
+    tests = "import pytest\n@pytest.mark.threads\n@pytest.mark.parametrize('n', range(5))\ndef test_x(n): pass"
+    found = []
+    for suite in "asan", "tsan", "quick:undrawn":
+        (tmp_path / suite[:4]).mkdir()
+        found.append(re.findall(r"test_x\[(\d)\]", run_alone(tmp_path / suite[:4], tests, f"--suite={suite}", "--collect-only", "-q").stdout))
+    assert list(map(len, found)) == [1, 1, 3] and sorted(sum(found, [])) == list("01234")
 
 
 def test_markers_select_and_wrong_markers_fail(tmp_path):
     done = run_alone(tmp_path, MARKED, "--suite=asan")
     assert done.returncode == 1
-    assert "e2e: 2 passed, 3 failed" in done.stdout and "1 deselected" in done.stdout
-    for cause in ("no suite runs", "no_sanitizer needs a reason", "needs @pytest.mark.apache"):
+    assert "e2e: 2 passed, 2 failed" in done.stdout and "1 deselected" in done.stdout
+    for cause in ("no_sanitizer needs a reason", "needs @pytest.mark.apache"):
         assert cause in done.stdout
 
 
