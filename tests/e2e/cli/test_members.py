@@ -33,8 +33,9 @@ def members(bench):
 @pytest.mark.threads
 @pytest.mark.apache_old
 @pytest.mark.apache_versions
-def test_ensemble_until_it_has_no_quorum(bench, members, new_ensemble, server_kind):
-    ensemble = new_ensemble([server_kind] * 3, **{"4lw.commands.whitelist": None}).start()
+@pytest.mark.parametrize("words", [None, "*"], ids=["default-words", "all-words"])
+def test_ensemble_until_it_has_no_quorum(bench, members, new_ensemble, server_kind, words):
+    ensemble = new_ensemble([server_kind] * 3, **{"4lw.commands.whitelist": words}).start()
     zxid = ensemble.wait_until_applied()
     leader, (first, second) = ensemble.leader(), ensemble.followers()
     status, rows = members(ensemble.hosts)

@@ -28,6 +28,7 @@ def open_files_of(pid):
 
 @pytest.mark.own_server(tickTime=500)
 @pytest.mark.parametrize("has_cache", [False, True], ids=["plain", "cache_dir"])
+@pytest.mark.threads
 def test_wait_outlasts_an_outage(bench, ctl, new_mount, tap, zk, has_cache):
     bench.expect_log(BROKEN_LINE, r" WARN +cache no server answers")
     for verb in VERBS:

@@ -105,6 +105,7 @@ def test_lost_transaction_is_stored_once(bench, tap, ctl, new_mount, zk, before)
 
 @pytest.mark.parametrize("has_history", [False, True], ids=["plain", "history"])
 @pytest.mark.parametrize("options", [["posix"], ["strict"]], ids=str)
+@pytest.mark.threads
 def test_restored_key_and_its_copies_keep_the_acl_owner_and_mode(bench, ctl, new_mount, zk, options, has_history):
     zk.create("/conf", None)
     zk.create("/conf/cert", b"cert")

@@ -106,6 +106,7 @@ def is_asleep(process):
 @pytest.mark.parametrize("server_kind", ["zkserver"])
 @pytest.mark.parametrize("dead", [1, 2, 3, 4])
 @long_sessions
+@pytest.mark.threads
 def test_name_with_addresses_that_refuse(server, new_names, start_mount, zk, dead):
     """Whatever their number: the one that answers is found again."""
     names = new_names()

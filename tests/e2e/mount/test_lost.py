@@ -73,6 +73,7 @@ def test_truncation_beside_the_lines_of_another_host(mount, zk, tap, is_applied)
 
 
 @pytest.mark.apache_ci
+@pytest.mark.threads
 def test_append(bench, mount, zk, lose):
     zk.create("/f", b"one\n")
     mount.read("f")

@@ -56,6 +56,7 @@ def file(mount, zk, opened, way):
     return fd
 
 
+@pytest.mark.threads
 def test_wakes_on_each_change(file, zk):
     assert news(file) == 0
     for number in range(1, 20):

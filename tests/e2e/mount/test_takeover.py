@@ -549,6 +549,7 @@ class Load:
 
 @pytest.mark.old_kernel
 @pytest.mark.parametrize("ways", [HOW * 3, pytest.param(["kill"] * 100, marks=pytest.mark.slow)], ids=["mixed", "100-kills"])
+@pytest.mark.threads
 def test_replacements_under_load(mount, new_mount, zk, ways):
     zk.create("/app/config", b"0" * 8 * COPIES, makepath=True)
     zk.create("/app/log", b"")

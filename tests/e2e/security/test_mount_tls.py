@@ -135,12 +135,13 @@ def test_certificates_are_renewed_while_the_session_goes_on(bench, closed_mount,
 
 
 @pytest.mark.threads
-def test_certificates_are_exchanged_under_load(bench, new_server, authority):
+@pytest.mark.parametrize("protocol", ["TLSv1.2", "TLSv1.3"])
+def test_certificates_are_exchanged_under_load(bench, new_server, authority, protocol):
     """On both sides, while lines are added without a pause: each is there once, and the session is the same. The mount
     knows itself by its new certificate."""
     bench.expect_log(BROKEN_LINE, r"the subject of the client certificate has changed from .* to CN=client-\d;")
     secure = free_port()
-    settings = {"secureClientPort": secure, "client.certReload": "true"}
+    settings = {"secureClientPort": secure, "client.certReload": "true", "ssl.enabledProtocols": protocol}
     server = new_server("zkserver", **settings, **authority.stores("ssl", authority.folder / "server.pem"))
     port = AdminPort(server)
     server.start()

@@ -2,6 +2,7 @@
 """Certificates that their authority has revoked. It tells so at 127.0.0.1."""
 import socket
 import ssl
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from harness.bench import ZKCLI
@@ -178,10 +179,12 @@ def test_servers(authority, new_ensemble, bench):
     client.set("/a", b"2")
 
 
-def test_all_threads_use_the_cached_crl(authority, new_server):
+@pytest.mark.parametrize("at_once", [1, 8])
+def test_all_threads_use_the_cached_crl(authority, new_server, at_once):
     """With ssl.ocsp, connections are spread over the threads."""
     authority.make_telling("listed", by=["crl"])
     _, port = start(authority, new_server, ssl__ocsp="true")
     wait_until_in(authority, port, "listed")
     authority.close()
-    assert all(lets_in(authority, port, "listed") for _ in range(8))
+    with ThreadPoolExecutor(at_once) as pool:
+        assert all(pool.map(lambda _: lets_in(authority, port, "listed"), range(8)))

@@ -23,8 +23,8 @@ pytestmark = pytest.mark.threads
 DATADIR = Path(__file__).resolve().parents[2] / "data" / "datadir-standalone"
 
 
-@pytest.mark.own_server()
-def test_kill_9_under_load_again_and_again(server):
+@pytest.mark.parametrize("snap_count", [pytest.param(n, marks=pytest.mark.own_server(snapCount=n)) for n in (100_000, 1000)])
+def test_kill_9_under_load_again_and_again(server, snap_count):
     rng = random.Random(7)
     rounds = 20 if server.kind == "zkserver" else 2  # Apache's shows that the test is fair
     for round_number in range(rounds):
