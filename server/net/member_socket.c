@@ -7,6 +7,12 @@
 
 enum { UNACKNOWLEDGED_MS_MAX = 5000, IDLE_SECONDS = 5, PROBE_SECONDS = 1 };
 
+/* Linux has this option since 6.15, and accepts nothing below a second. */
+#ifndef TCP_RTO_MAX_MS
+#define TCP_RTO_MAX_MS 44
+#endif
+enum { RESEND_MS_MAX = 1000 };
+
 struct member_peer member_socket_peer(int fd)
 {
     struct member_peer peer = { .text = "an unknown address" };
@@ -30,4 +36,8 @@ void member_socket_tune(int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &probe, sizeof(probe));
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+    /* TCP's exponential back-off would make a blip of 1.5 s a silence of 3 s. */
+    int resend_ms = RESEND_MS_MAX;
+    setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof(on));
+    setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &resend_ms, sizeof(resend_ms));
 }

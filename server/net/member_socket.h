@@ -4,9 +4,9 @@
 
 #include "server/net/peer_address.h"
 
-/* Options of a socket between two servers: no delay, and an end within seconds when the other host is
- * gone without a word. Without that, TCP would try for a quarter of an hour, and for up to two minutes
- * after a network came back. None of them is worth refusing a connection for. */
+/* Options of a socket between two servers: no delay, early retransmission, and an end within seconds
+ * when the other host is gone without a word. Without that, TCP would try for a quarter of an hour, and for
+ * up to two minutes after a network came back. None of them is worth refusing a connection for. */
 void member_socket_tune(int fd);
 
 /* The remote host:port, for log messages. It is unavailable after a reset, so get it when the connection begins. */
