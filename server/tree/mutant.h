@@ -34,6 +34,8 @@ enum zab_mutant {
     MUTANT_E13, /* a learner gives up dialling after 4 s */
     MUTANT_E14, /* a winner that no voter has reached yields after 4 s */
     MUTANT_E15, /* a voter drops a candidate that gets no quorum */
+    MUTANT_E16, /* a vote still counts after its sender has turned to another leader */
+    MUTANT_E17, /* the reconnect pause grows although the leaders were at fault */
     MUTANT_F1,  /* who starts with another zoo.cfg takes its members for those in force */
     MUTANT_F2, /* a leader begins an epoch for the members in its file without a quorum of the old ones */
     MUTANT_F3,   /* an observer saves #heeded when its zoo.cfg catches up, so old files seem new */
@@ -53,6 +55,8 @@ enum zab_mutant {
     MUTANT_K5,   /* a server without contact keeps connections beyond their sessions */
     MUTANT_P1,   /* a silent leader is awaited for syncLimit */
     MUTANT_P2,   /* a learner leaves a silent leader without asking a quorum */
+    MUTANT_P3,   /* a winner that stalls is awaited although the former leader is back */
+    MUTANT_P4,   /* the patience ignores what an election would cost */
     MUTANT_R1,   /* a change of the members is committed by a quorum of the old ones alone */
     MUTANT_S1,   /* NEWLEADER is acked while the history is still on its way to the disk */
     MUTANT_S2,   /* proposals are acked before NEWLEADER */

@@ -8,6 +8,7 @@ import pytest
 
 from harness import rawzk as z
 from harness.admin import AdminPort
+from harness.disks import give_orders
 from harness.ensemble import SESSION_MS, freeze, log_bytes
 from harness.waiting import holds_for, wait_for
 
@@ -117,6 +118,24 @@ def test_a_cut_off_leader_keeps_its_clients_until_it_is_back(on_hosts):
     ensemble.assert_equal_trees()
 
 
+def test_P3_the_former_leader_stands_in_for_a_winner_whose_disk_hangs(new_ensemble, bench):
+    ensemble = new_ensemble(**PLAIN)
+    for server in ensemble.servers:
+        give_orders(bench, server)
+    leader, (healthy, winner) = ensemble.start().leader(), ensemble.followers()
+    queue = Queue(healthy)
+    ensemble.wait_until_applied()
+    winner.order.write_text("hang")
+    try:
+        freeze(leader)
+        wait_for("the winner's disk hangs", winner.order.with_name(f"{winner.order.name}.held").exists)
+        leader.process.signal(signal.SIGCONT)
+        queue.send().expect()
+    finally:
+        winner.order.unlink()
+    ensemble.assert_equal_trees()
+
+
 def test_a_member_in_recess_is_ready_but_takes_no_new_client(new_ensemble):
     """A load balancer would close the connections of a member that is not ready."""
     ensemble = new_ensemble(**PLAIN)
@@ -150,6 +169,19 @@ def test_P2_pauses_of_all_and_of_one_follower_elect_nobody(new_ensemble):
         for queue in queues:
             queue.send().expect()
     assert ensemble.elections() == before
+
+
+@pytest.mark.slow
+def test_P4_a_slow_data_dir_makes_the_followers_wait_out_a_pause(new_ensemble, bench):
+    """Nobody writes, so only the epoch files can show how slow the disks are."""
+    ensemble = new_ensemble(**PLAIN)
+    for server in ensemble.servers:
+        give_orders(bench, server).order.write_text("100")
+    leader = ensemble.start().leader()
+    before = ensemble.elections()
+    freeze(leader)
+    assert holds_for(2, lambda: ensemble.elections() == before)
+    leader.process.signal(signal.SIGCONT)
 
 
 @pytest.mark.slow

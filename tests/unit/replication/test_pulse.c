@@ -4,7 +4,7 @@
 
 #include "server/core/move.h"
 
-enum { BEAT_MS = 10, PATIENCE_BEATS = 5, SESSION_MS = 600 };
+enum { BEAT_MS = 10, PATIENCE_BEATS = 5, DISTURBANCE_BEATS = 20, SESSION_MS = 600 };
 
 static const char lost[] = "\n#lost=1,5,0";
 static const char asks[] = "\n#lost=1,5,1";
@@ -153,20 +153,58 @@ static void test_ZAB_24_patience_follows_sync_limit_and_doubles(void **state)
     fini(&f);
 }
 
-static void test_ZAB_24_slow_syncs_raise_the_patience_but_one_stall_does_not(void **state)
+static void test_P4_slow_syncs_raise_the_patience_but_one_stall_does_not(void **state)
 {
     (void)state;
-    for (int slow_count = 1; slow_count <= PULSE_SYNC_SAMPLES; slow_count++) {
+    for (int slow_count = 1; slow_count <= ELECTION_COST_SAMPLES; slow_count++) {
         struct fixture f;
         follow_with(&f, 1, PULSE_BEAT);
         f.z.config.sync_limit_ticks = 8;
         for (int i = 0; i < slow_count; i++) {
-            pulse_on_sync(&f.z, BEAT_MS);
+            election_cost_add_sample(&f.z.pulse.cost, DELAY_LOG_SYNC, BEAT_MS);
         }
-        int patience = slow_count == PULSE_SYNC_SAMPLES ? 32 : 8;
+        int patience = slow_count == ELECTION_COST_SAMPLES ? DISTURBANCE_BEATS + 12 : 8;
         assert_in_range(beats_until_it_leaves(&f), patience, patience + 1);
         fini(&f);
     }
+}
+
+static void test_P4_only_a_costly_election_raises_the_patience(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t data_dir_ms;
+        int64_t round_trip_ms;
+        int patience;
+    } cases[] = {
+        { 2, 0, PATIENCE_BEATS },        { 0, 3, PATIENCE_BEATS },
+        { 3, 0, DISTURBANCE_BEATS + 3 }, { 0, 4, DISTURBANCE_BEATS + 3 },
+        { 2, 1, DISTURBANCE_BEATS + 3 }, { 5, 5, DISTURBANCE_BEATS + 10 },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct fixture f;
+        follow_with(&f, 1, PULSE_BEAT);
+        election_cost_add_sample(&f.z.pulse.cost, DELAY_DATA_DIR_SYNC, cases[i].data_dir_ms);
+        receive(&f, ZAB_PULSE, f.now_ms - cases[i].round_trip_ms);
+        receive(&f, ZAB_PULSE, f.now_ms - 500); /* A single late confirmation does not count. */
+        assert_in_range(beats_until_it_leaves(&f), cases[i].patience, cases[i].patience + 1);
+        fini(&f);
+    }
+}
+
+/* The leader's own vote stands in for the further followers of a larger ensemble. */
+static void test_P4_a_patient_learner_leaves_with_a_quorum_of_others(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    election_cost_add_sample(&f.z.pulse.cost, DELAY_DATA_DIR_SYNC, BEAT_MS);
+    beats(&f, PATIENCE_BEATS + 1);
+    hear_with(&f, 2, lost);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    hear_with(&f, LEADER, lost);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
 }
 
 static void test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit(void **state)
@@ -194,6 +232,168 @@ static void test_ZAB_24_a_link_that_a_proxy_closes_is_dialled_again_for_a_while(
     assert_int_equal(f.z.role, STATE_LOOKING);
     fini(&f);
 }
+
+/* ---- after a learner has left ---------------------------------------------------------------- */
+
+enum { OLD_ROUND = 9, NEW_ROUND = OLD_ROUND + 2, WINNER_BEATS = 10 };
+
+static void hear_in_epoch_5(struct fixture *f, int64_t from, enum server_state state,
+                            int64_t leader, int64_t round, const char *line)
+{
+    const struct notification n = {
+        state, leader, at_4_10.last_zxid, round, 5, NOTIFICATION_VERSION, slice_of_str(line)
+    };
+    step(f, (struct zab_event){ .type = ZAB_ON_NOTIFICATION, .notification = { from, &n } });
+}
+
+/* Servers 1 and 2 leave their silent leader, and elect 2. This is the one with that sid. */
+static void elect_the_second(struct fixture *f, int64_t sid)
+{
+    follow_with(f, sid, PULSE_BEAT);
+    beats(f, PATIENCE_BEATS + 1);
+    hear_with(f, 3 - sid, asks);
+    hear_in_epoch_5(f, 3 - sid, STATE_LOOKING, 2, NEW_ROUND, lost);
+    assert_int_equal(f->z.role, sid == 2 ? STATE_LEADING : STATE_FOLLOWING);
+    assert_int_equal(f->z.election.current.leader, 2);
+    f->link = f->z.learner.link;
+}
+
+static void test_E16_a_witness_does_not_back_the_leader_that_it_misses(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    beats(&f, PATIENCE_BEATS + 1);
+    hear_with(&f, 2, asks);
+    hear_in_epoch_5(&f, LEADER, STATE_LEADING, LEADER, OLD_ROUND, "");
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    hear_with(&f, 2, ""); /* The leader's beat has reached it after all. */
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    assert_true(find(&f, ZAB_DO_SEND_VOTE) >= 0);
+    fini(&f);
+}
+
+static void test_E16_a_settled_vote_ends_when_its_sender_looks(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    hear_in_epoch_5(&f, LEADER, STATE_LEADING, LEADER, OLD_ROUND, "");
+    hear_in_epoch_5(&f, LEADER, STATE_LOOKING, LEADER, OLD_ROUND + 1, "");
+    hear_with(&f, 2, "");
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
+static void test_E16_an_election_is_void_if_the_other_voter_goes_back(void **state)
+{
+    (void)state;
+    for (int64_t sid = 1; sid <= 2; sid++) {
+        struct fixture f;
+        elect_the_second(&f, sid);
+        hear_in_epoch_5(&f, 3 - sid, STATE_FOLLOWING, LEADER, OLD_ROUND, lost);
+        assert_int_equal(f.z.role, STATE_LOOKING);
+        fini(&f);
+    }
+}
+
+static void test_E16_a_candidate_that_follows_another_server_loses_its_votes(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    f.z.election.absent_sid = -1; /* Otherwise two votes would end the election at once. */
+    hear_in_epoch_5(&f, 2, STATE_LOOKING, 2, NEW_ROUND, "");
+    hear_with(&f, 2, "");
+    tick(&f, 1000);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    assert_int_equal(f.z.election.proposal.leader, 1);
+    fini(&f);
+}
+
+static void test_P3_a_stalled_election_ends_only_if_the_former_leader_has_all_txns(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *line;
+        enum server_state state;
+        bool gives_up;
+    } votes[] = {
+        { lost, STATE_LOOKING, true },
+        { "", STATE_LEADING, true },
+        { "", STATE_LOOKING, true },    /* It has restarted, and has as much as the winner. */
+        { "", STATE_FOLLOWING, false }, /* It has restarted, and does not say what it has. */
+    };
+    for (size_t i = 0; i < 2 * sizeof(votes) / sizeof(votes[0]); i++) {
+        struct fixture f;
+        elect_the_second(&f, i % 2 == 0 ? 1 : 2);
+        if (f.z.role == STATE_FOLLOWING) {
+            step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.link });
+        }
+        hear_in_epoch_5(&f, LEADER, votes[i / 2].state, LEADER, OLD_ROUND, votes[i / 2].line);
+        beats(&f, WINNER_BEATS);
+        assert_int_not_equal(f.z.role, STATE_LOOKING);
+        beats(&f, 1);
+        assert_int_equal(f.z.role == STATE_LOOKING, votes[i / 2].gives_up);
+        fini(&f);
+    }
+}
+
+static void test_P3_a_winner_with_the_only_copy_of_a_txn_is_awaited(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_second(&f, 1);
+    f.z.election.current.zxid++;
+    hear_in_epoch_5(&f, LEADER, STATE_LOOKING, LEADER, 1, "");
+    beats(&f, 2 * WINNER_BEATS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    fini(&f);
+}
+
+static void test_P3_a_slow_winner_gets_ten_beats_for_each_answer(void **state)
+{
+    (void)state;
+    struct fixture f;
+    elect_the_second(&f, 1);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.link });
+    hear_in_epoch_5(&f, LEADER, STATE_LOOKING, LEADER, OLD_ROUND, lost);
+    beats(&f, WINNER_BEATS);
+    receive(&f, ZAB_LEADERINFO, zxid_make(6, 0));
+    beats(&f, WINNER_BEATS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    beats(&f, 1);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
+static void test_E17_leaders_that_a_quorum_loses_do_not_delay_a_learner(void **state)
+{
+    (void)state;
+    struct fixture f;
+    follow_with(&f, 1, PULSE_BEAT);
+    f.z.short_roles = 20;
+    beats_until_it_leaves(&f);
+    follow_again(&f);
+    fini(&f);
+}
+
+static void test_E17_leading_ends_the_pause_between_attempts(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead(&f);
+    f.z.short_roles = 20;
+    join(&f, -1, 1, 4);
+    ack_epoch(&f, -1, 4, at_4_10.last_zxid);
+    receive_from(&f, -1, ZAB_ACK, zxid_make(5, 0), SLICE_NULL);
+    assert_int_equal(f.z.short_roles, 0);
+    fini(&f);
+}
+
+/* ---- contact --------------------------------------------------------------------------------- */
 
 static void test_K5_hearing_the_leader_is_no_contact(void **state)
 {
@@ -308,6 +508,25 @@ static void test_ZAB_24_a_former_leader_completes_its_successors_quorum(void **s
     fini(&f);
 }
 
+static void test_P3_a_former_leader_gives_the_winner_up_only_after_a_witness(void **state)
+{
+    (void)state;
+    struct fixture f;
+    lead_with_pulse(&f);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
+    assert_true(votes_with(&f, lost));
+    hear_in_epoch_5(&f, 2, STATE_LEADING, 2, NEW_ROUND, lost);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_UP, .link = f.z.learner.link });
+    hear_in_epoch_5(&f, 1, STATE_LOOKING, 2, NEW_ROUND, lost);   /* a late vote */
+    hear_in_epoch_5(&f, 1, STATE_LOOKING, 1, NEW_ROUND + 2, ""); /* after a restart */
+    beats(&f, 2 * WINNER_BEATS);
+    assert_int_equal(f.z.role, STATE_FOLLOWING);
+    hear_in_epoch_5(&f, 1, STATE_LOOKING, 1, NEW_ROUND + 2, lost);
+    beats(&f, 1);
+    assert_int_equal(f.z.role, STATE_LOOKING);
+    fini(&f);
+}
+
 /* Its successor has restarted every timeout. */
 static void test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed(void **state)
 {
@@ -318,8 +537,8 @@ static void test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirme
     log_synced(&f);
     beats(&f, (SESSION_MS / 2 + TICK_MS / 2) / BEAT_MS);
     step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = -1 });
-    beats(&f, 1);
     assert_true(find(&f, ZAB_DO_RECESS) >= 0);
+    beats(&f, 1);
     hear(&f, 1, (struct notification){ STATE_FOLLOWING, 2, 0, 9, 6, 0, SLICE_NULL });
     hear(&f, 2, (struct notification){ STATE_LEADING, 2, 0, 9, 6, 0, SLICE_NULL });
     f.link = f.z.learner.link;
@@ -344,13 +563,25 @@ int main(void)
         cmocka_unit_test(test_P2_a_server_that_has_reloaded_is_no_witness),
         cmocka_unit_test(test_ZAB_24_own_pauses_and_partial_packets_are_no_silence),
         cmocka_unit_test(test_ZAB_24_patience_follows_sync_limit_and_doubles),
-        cmocka_unit_test(test_ZAB_24_slow_syncs_raise_the_patience_but_one_stall_does_not),
+        cmocka_unit_test(test_P4_slow_syncs_raise_the_patience_but_one_stall_does_not),
+        cmocka_unit_test(test_P4_only_a_costly_election_raises_the_patience),
+        cmocka_unit_test(test_P4_a_patient_learner_leaves_with_a_quorum_of_others),
         cmocka_unit_test(test_ZAB_24_without_the_pulse_a_learner_waits_for_sync_limit),
         cmocka_unit_test(test_ZAB_24_a_link_that_a_proxy_closes_is_dialled_again_for_a_while),
+        cmocka_unit_test(test_E16_a_witness_does_not_back_the_leader_that_it_misses),
+        cmocka_unit_test(test_E16_a_settled_vote_ends_when_its_sender_looks),
+        cmocka_unit_test(test_E16_an_election_is_void_if_the_other_voter_goes_back),
+        cmocka_unit_test(test_E16_a_candidate_that_follows_another_server_loses_its_votes),
+        cmocka_unit_test(test_P3_a_stalled_election_ends_only_if_the_former_leader_has_all_txns),
+        cmocka_unit_test(test_P3_a_winner_with_the_only_copy_of_a_txn_is_awaited),
+        cmocka_unit_test(test_P3_a_slow_winner_gets_ten_beats_for_each_answer),
+        cmocka_unit_test(test_E17_leaders_that_a_quorum_loses_do_not_delay_a_learner),
+        cmocka_unit_test(test_E17_leading_ends_the_pause_between_attempts),
         cmocka_unit_test(test_K5_hearing_the_leader_is_no_contact),
         cmocka_unit_test(test_ZAB_24_the_pulse_is_off_while_a_learner_does_not_take_it),
         cmocka_unit_test(test_K5_a_leader_without_a_quorum_confirms_no_report),
         cmocka_unit_test(test_ZAB_24_a_former_leader_completes_its_successors_quorum),
+        cmocka_unit_test(test_P3_a_former_leader_gives_the_winner_up_only_after_a_witness),
         cmocka_unit_test(test_K5_a_former_leader_keeps_its_bound_until_its_report_is_confirmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
