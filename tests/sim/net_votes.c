@@ -48,8 +48,7 @@ static void vote_event(struct world *w, const struct event *ev)
 static void send_lane(struct world *w, int32_t from, int32_t to)
 {
     struct lane *lane = &w->net.lanes[from][to];
-    int64_t at_us = w->now_us + net_latency_us(w) + w->net.lag_us[from][to];
-    lane->last_at_us = at_us > lane->last_at_us ? at_us : lane->last_at_us;
+    lane->last_at_us = net_arrival_us(w, from, to, lane->last_at_us);
     lane->is_unsent = false;
     struct event *ev = world_plan_event(w, lane->last_at_us - w->now_us, to, vote_event);
     ev->a = from;

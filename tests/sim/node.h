@@ -62,6 +62,8 @@ struct node {
     bool wants_roll;
     int64_t log_latency_us;
     int64_t hangs_until_us; /* its disk does nothing until then */
+    int64_t data_dir_sync_us; /* how long a sync of an epoch file blocks the loop */
+    int64_t busy_until_us;    /* such syncs block the loop until then, so nothing is sent */
     struct sync_limit sync_limit;
     uint64_t watched_serial; /* of the write that it is about */
     bool is_imaging;         /* a periodic snapshot is being written, slice by slice */
