@@ -114,6 +114,8 @@ struct zkc {
     int64_t asked_ms;              /* by lock: monotonic, of the last call or ping that was sent */
     int64_t answered_ms;           /* by lock: monotonic, of the last answer to a call */
     _Atomic int64_t lease_ms;      /* changed by lock: monotonic, when leases last rose from 0 */
+    int64_t last_lease_ms;         /* by lock: monotonic, when leases last rose */
+    zoo_op_result_t check_result;  /* libzookeeper writes it, and nothing reads it */
     atomic_uint quota_changes;     /* see zkc_quotas.h */
     atomic_uint leases;            /* calls with is_lease that have not been freed */
     uint64_t expiries;             /* by lock */
@@ -216,6 +218,8 @@ void zkc_call_remove_locked(struct zkc *z, struct zkc_call *call);
 void zkc_call_take_back(struct zkc *z);
 /* Returns true if a change has been sent whose outcome a lost connection could leave unknown. Without the lock. */
 bool zkc_call_risks_doubt(struct zkc *z);
+/* Returns true if a program is confirming a lock, or has done so within the session timeout. */
+bool zkc_call_has_lease_locked(const struct zkc *z, int64_t now_ms);
 /* Makes the throttled calls the first parked ones. */
 void zkc_call_end_throttle_locked(struct zkc *z);
 /* Does that once their pause is over and nothing is in flight. Returns what is left of the pause, or -1. Without the lock. */

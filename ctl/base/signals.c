@@ -101,7 +101,10 @@ static void on_signal(int number, siginfo_t *info, void *context)
         sigaction(number, &inherited[number], NULL);
         raise(number);
     } else if (!is_echo_of_stop(number)) {
-        received[classify(number, info)]++;
+        int kind = classify(number, info);
+        if (kind != 0) { /* several threads can receive SIGCHLD at once */
+            received[kind]++;
+        }
     }
     if (number == SIGINT && info->si_code == SI_KERNEL) {
         has_keyboard_interrupt = 1;

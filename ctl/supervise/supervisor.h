@@ -7,8 +7,8 @@
  * can get the lock. The exception is a process that zkfsctl lacks permission to signal.
  *
  * Two processes share the work. zkfsctl regularly confirms the lock through the mount, where it may
- * block, and sends each confirmation to its child, the supervisor. The supervisor never accesses
- * the mount. It enforces the deadlines and signals the command (command.h).
+ * block, and sends each confirmation to its child, the supervisor (renewal.h). The supervisor never
+ * accesses the mount. It enforces the deadlines and signals the command (command.h).
  *
  * Both processes have the locked descriptor. If one dies, the lock remains, and the other
  * terminates the command's process group. If both are killed, the kernel kills the group (child.h).

@@ -116,8 +116,8 @@ def new_site(bench, new_network, new_ensemble):
 
 
 def outlast_lease(session_s):
-    """A job whose lock is not confirmed again ends within a third of the session timeout."""
-    time.sleep(session_s / 3 + 0.5)
+    """A job whose lock is not confirmed again ends within two fifths of the session timeout."""
+    time.sleep(session_s * 2 / 5 + 0.5)
 
 
 def boot_until_one_leaves_the_silent_server(site, hosts, *options, tries=10):
@@ -304,3 +304,63 @@ def test_mount_with_a_save_in_flight_stays_with_a_slow_follower(bench, new_site)
         threading.Timer(session_s * (1 / 10 + 1 / 20 + 1 / 40) + 0.2, follower.order.unlink).start()
     site.finish(jobs)
     assert mount.stats()["zkfs_reconnects_total"] == 0
+
+
+@pytest.mark.long("takes a lock and saves files on slow disks")
+@pytest.mark.parametrize("kind", ["zkserver", "apache"])
+@pytest.mark.parametrize("members", [1, 3])
+def test_slow_log_ends_no_job(bench, new_server, new_ensemble, members, kind):
+    """The timeout is the default, and each sync takes 1.5 s. Another client keeps the disks busy, so a request waits for up to two
+    syncs. One job is running when the disks slow down, the other starts afterwards, and their mount saves a file all the while."""
+    bench.expect_log(" WARN +(zkc|zab|net|store) ", *EXPECTED_LOG)
+    bench.favours_programs = True
+    service = new_server(kind, tickTime=2000) if members == 1 else new_ensemble([kind] * members, tickTime=2000, syncLimit=5)
+    servers = [give_orders(bench, server) for server in ([service] if members == 1 else service.servers)]
+    service.start()
+    zk = servers[0].client()
+    for name in ("early", "late", "progress"):
+        zk.create(f"/{name}", b"0")
+    mount = Mount(bench, service.hosts, "mnt", ["session_timeout=10", f"timeout={TIMEOUT}"]).start()
+    with contextlib.closing(mount), contextlib.closing(Ctl(bench)) as ctl:
+        jobs = [ctl.start("lock", mount / "early", "--", *JOB, "early")]
+        wait_for("the first job runs", lambda: ctl.lines("started"))
+        for server in servers:
+            server.order.write_text("1500")
+        saver = bench.spawn(["sh", "-c", 'until [ -e finish ]; do date | dd of="$0" status=none || exit; done', mount / "progress"], "saver")
+        jobs.append(ctl.start("lock", mount / "late", "--", *JOB, "late"))
+
+        def keep_disks_busy(seconds):
+            for _ in range(seconds * 10):
+                zk.create_async("/noise", sequence=True)
+                time.sleep(0.1)
+
+        wait_for("the second job runs", lambda: keep_disks_busy(1) or len(ctl.lines("started")) == 2 or not jobs[1].is_running())
+        keep_disks_busy(12)
+        for server in servers:
+            server.order.unlink()
+        bench.path("finish").touch()
+        assert [process.wait() for process in (*jobs, saver)] == [0, 0, 0]
+
+
+@pytest.mark.long("repeats a blip in each phase of the lease")
+def test_blips_of_the_mounts_link_end_no_job(bench, new_site):
+    """Each blip lasts almost two seconds. The mount then has to wait for TCP to resend, or to move to another server."""
+    site = new_site(weather=True, tickTime=2000, syncLimit=5)
+    ways = [way for name in SERVERS for way in ((name, "h"), ("h", name))]
+    calm, blip = ({way: Weather(delay_ms=25, loss=loss) for way in ways} for loss in (0.0, 1.0))
+    site.network.set_weather(calm)
+    mount = site.mount(site.ensemble.hosts, "session_timeout=10")
+    mount.write("progress", b"0")
+    jobs = site.start_jobs(["lock", mount / "lock"])
+    saves = 'until [ -e finish ]; do date | dd of="$0" status=none conv=notrunc; done'
+    jobs.append(bench.spawn(["sh", "-c", saves, mount / "progress"], "saver"))
+    try:
+        for number in range(8):
+            time.sleep(2.5 + number / 16)
+            site.network.set_weather(blip)
+            time.sleep(1.95)
+            site.network.set_weather(calm)
+        outlast_lease(10)
+        site.finish(jobs)
+    finally:
+        bench.path("finish").touch()
