@@ -68,7 +68,7 @@ static bool is_one_too_many(const struct read *r, struct slice path)
     int64_t all_max = p->config.watches_max;
     int64_t own_max = p->config.client_watches_max;
     bool is_full = (all_max > 0 && watch_count(&p->watches) >= all_max) ||
-                   (own_max > 0 && own->count >= own_max);
+                   (own_max > 0 && own->count - own->orphan_count >= own_max);
     return is_full && watch_find(&p->watches, own, path) == 0;
 }
 

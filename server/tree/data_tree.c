@@ -431,19 +431,25 @@ static enum zk_err apply_set_data(struct data_tree *t, const struct txn_header *
     return ZK_OK;
 }
 
-static enum zk_err apply_set_acl(struct data_tree *t, const struct set_acl_txn *op,
+static enum zk_err apply_set_acl(struct data_tree *t, int64_t zxid, const struct set_acl_txn *op,
                                  struct txn_result *r)
 {
     struct znode *n = data_tree_find(t, op->path);
     if (!n) {
         return ZK_NO_NODE;
     }
+    int64_t old_id = n->acl_id;
     int64_t acl_id = acl_table_ref(&t->acls, op->acl);
     begin_change(t, n);
-    acl_table_unref(&t->acls, n->acl_id);
     n->acl_id = acl_id;
     n->stat.aversion = op->version;
     end_change(t, n);
+    if (t->observer.acl_changed) {
+        const struct acl_change change = { zxid, n->stat.mzxid, op->path,
+                                           acl_table_get(&t->acls, old_id), data_tree_acl(t, n) };
+        t->observer.acl_changed(t->observer.arg, &change);
+    }
+    acl_table_unref(&t->acls, old_id);
     r->stat = data_tree_stat(t, n);
     return ZK_OK;
 }
@@ -510,7 +516,7 @@ static void apply_op(struct data_tree *t, const struct txn_header *hdr, int32_t 
         break;
     case OP_SET_ACL:
         r->path = body->set_acl.path;
-        r->err = apply_set_acl(t, &body->set_acl, r);
+        r->err = apply_set_acl(t, hdr->zxid, &body->set_acl, r);
         break;
     case OP_CHECK:
         r->path = body->check.path;

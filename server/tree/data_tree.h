@@ -34,6 +34,15 @@ struct tree_change {
     struct vec parent_acl;      /* only of one that was created or deleted */
 };
 
+/* A znode has a new ACL. All of it lives for the call. */
+struct acl_change {
+    int64_t zxid;  /* of the txn */
+    int64_t mzxid; /* of the znode */
+    struct slice path;
+    struct vec old_acl;
+    struct vec acl;
+};
+
 /* A txn has left more below a path than its soft limit. All of it lives for the call. */
 struct quota_excess {
     struct slice path; /* that has the quota */
@@ -45,6 +54,7 @@ struct quota_excess {
 /* Told while a txn is applied, after the tree has changed; each may be NULL. */
 struct tree_observer {
     void (*changed)(void *arg, const struct tree_change *change); /* in the order of its ops */
+    void (*acl_changed)(void *arg, const struct acl_change *change);
     void (*over_quota)(void *arg, const struct quota_excess *excess);
     void *arg;
 };

@@ -21,11 +21,26 @@ struct watch_path {
 struct watch {
     struct hlink by_key;
     struct list by_path;    /* in watch_path.watches */
-    struct list by_watcher; /* in watcher.watches */
+    struct list by_watcher; /* in watcher.watches or watcher.orphans */
     struct watch_path *at;
     struct watcher *watcher;
     unsigned kinds;
+    unsigned withheld; /* the types of its withheld events, as bit_of gives them */
 };
+
+static unsigned bit_of(enum watch_event_type type)
+{
+    return 1U << type;
+}
+
+/* Returns the kinds of watch on a path that an event of this path fires. */
+static unsigned kinds_fired_by(enum watch_event_type type)
+{
+    if (type == EVENT_NODE_DELETED) {
+        return WATCH_ANY;
+    }
+    return type == EVENT_NODE_CHILDREN_CHANGED ? WATCH_ON_CHILDREN : WATCH_ON_DATA;
+}
 
 void watch_table_init(struct watch_table *t, uint64_t hash_seed)
 {
@@ -44,8 +59,9 @@ void watch_table_fini(struct watch_table *t)
 
 void watcher_init(struct watcher *w)
 {
-    *w = (struct watcher){ .last_event = 0 };
+    *w = (struct watcher){ .withheld_zxid = INT64_MAX };
     list_init(&w->watches);
+    list_init(&w->orphans);
 }
 
 static struct watch_path *find_path(const struct watch_table *t, struct slice path)
@@ -117,6 +133,25 @@ static void set_kinds(struct watch_table *t, struct watch *watch, unsigned kinds
     }
 }
 
+static bool is_orphan(const struct watch *watch)
+{
+    return has(watch->withheld, bit_of(EVENT_NODE_DELETED)) && has(watch->kinds, ONE_SHOT);
+}
+
+/* Sets both fields, and keeps the watch in the right list of its watcher. */
+static void set_state(struct watch_table *t, struct watch *watch, unsigned kinds, unsigned withheld)
+{
+    struct watcher *w = watch->watcher;
+    bool was_orphan = is_orphan(watch);
+    set_kinds(t, watch, kinds);
+    watch->withheld = withheld;
+    if (is_orphan(watch) != was_orphan) {
+        w->orphan_count += was_orphan ? -1 : 1;
+        list_remove(&watch->by_watcher);
+        list_push_back(was_orphan ? &w->watches : &w->orphans, &watch->by_watcher);
+    }
+}
+
 void watch_add(struct watch_table *t, struct watcher *w, enum watch_kind kind, struct slice path)
 {
     struct watch_path *p = find_or_add_path(t, path_for_client(path));
@@ -129,13 +164,23 @@ void watch_add(struct watch_table *t, struct watcher *w, enum watch_kind kind, s
         w->count++;
         htable_insert(&t->by_key, &watch->by_key, key_hash(t, w, p));
     }
-    set_kinds(t, watch, watch->kinds | kind);
+    unsigned kinds = watch->kinds;
+    unsigned withheld = watch->withheld;
+    if (has(kind, ONE_SHOT) && is_orphan(watch)) {
+        kinds &= ~(unsigned)ONE_SHOT; /* those were set on the deleted znode */
+        withheld = 0;
+    } else if (kind == WATCH_DATA) {
+        withheld &= bit_of(EVENT_NODE_CHILDREN_CHANGED);
+    } else if (kind == WATCH_CHILD) {
+        withheld &= bit_of(EVENT_NODE_CREATED) | bit_of(EVENT_NODE_DATA_CHANGED);
+    }
+    set_state(t, watch, kinds | kind, withheld);
 }
 
 /* Leaves the path in place even if this was its last watch. */
 static void take_kinds(struct watch_table *t, struct watch *watch, unsigned kinds)
 {
-    set_kinds(t, watch, watch->kinds & ~kinds);
+    set_state(t, watch, watch->kinds & ~kinds, watch->withheld);
     if (watch->kinds == 0) {
         list_remove(&watch->by_path);
         list_remove(&watch->by_watcher);
@@ -177,46 +222,101 @@ bool watch_remove(struct watch_table *t, struct watcher *w, unsigned kinds, stru
     return true;
 }
 
+static void take_kinds_of_first(struct watch_table *t, struct list *watches, unsigned kinds)
+{
+    struct watch *watch = list_entry(watches->next, struct watch, by_watcher);
+    struct watch_path *p = watch->at;
+    take_kinds(t, watch, kinds);
+    drop_path_if_unused(t, p);
+}
+
 void watcher_fini(struct watch_table *t, struct watcher *w)
 {
-    while (!list_is_empty(&w->watches)) {
-        struct watch *watch = list_entry(w->watches.next, struct watch, by_watcher);
-        struct watch_path *p = watch->at;
-        take_kinds(t, watch, WATCH_ANY);
-        drop_path_if_unused(t, p);
+    while (!list_is_empty(&w->orphans)) {
+        take_kinds_of_first(t, &w->orphans, WATCH_ANY);
     }
+    while (!list_is_empty(&w->watches)) {
+        take_kinds_of_first(t, &w->watches, WATCH_ANY);
+    }
+}
+
+static void note_withheld_zxid(struct watcher *w, int64_t zxid)
+{
+    w->withheld_zxid = zxid < w->withheld_zxid ? zxid : w->withheld_zxid;
+}
+
+/* Records an event of the watch's own path. It may free a watch on another path. */
+static void withhold(struct watch_table *t, struct watch *watch, enum watch_event_type type)
+{
+    unsigned withheld = watch->withheld | bit_of(type);
+    if (type == EVENT_NODE_DELETED) {
+        /* A znode whose creation was withheld too leaves no trace. */
+        bool was_unseen = has(watch->withheld, bit_of(EVENT_NODE_CREATED));
+        withheld = (was_unseen ? watch->withheld : withheld) & bit_of(EVENT_NODE_DELETED);
+    }
+    set_state(t, watch, watch->kinds, withheld);
+    if (watch->watcher->orphan_count > WATCH_ORPHANS_MAX) {
+        take_kinds_of_first(t, &watch->watcher->orphans, ONE_SHOT);
+    }
+}
+
+void watch_withhold(struct watch_table *t, struct watcher *w, enum watch_event_type type,
+                    struct slice path, int64_t zxid)
+{
+    struct watch *watch = find(t, w, path);
+    zk_assert(watch && has(watch->kinds, kinds_fired_by(type)));
+    note_withheld_zxid(w, zxid);
+    withhold(t, watch, type);
 }
 
 /* One event on its way to whoever waits for it. */
 struct firing {
     enum watch_event_type type;
     struct slice path;
+    int64_t zxid;
+    bool is_late; /* the event is only for the watchers from which it was withheld */
     watch_deliver_fn *deliver;
     void *arg;
 };
 
-/* The watches of these kinds at a path: that of the event, or one above it. */
-static void fire_at(struct watch_table *t, struct slice at, unsigned kinds, const struct firing *f)
+/* Returns true if the watcher has the event now, or had it through another watch. */
+static bool notify(struct watch_table *t, struct watcher *w, const struct firing *f)
 {
-    struct watch_path *p = find_path(t, at);
+    if (w->last_event == t->event_serial || f->deliver(f->arg, w, f->type, f->path)) {
+        w->last_event = t->event_serial;
+        return true;
+    }
+    if (!f->is_late) {
+        note_withheld_zxid(w, f->zxid);
+    }
+    return false;
+}
+
+/* Fires the watches on the event's own path. */
+static void fire_at(struct watch_table *t, const struct firing *f)
+{
+    unsigned kinds = kinds_fired_by(f->type);
+    struct watch_path *p = find_path(t, f->path);
     if (!p) {
         return;
     }
     list_for_each_safe (it, next, &p->watches) {
         struct watch *watch = list_entry(it, struct watch, by_path);
-        struct watcher *w = watch->watcher;
-        if ((watch->kinds & kinds) == 0) {
+        if (!has(watch->kinds, kinds) || (f->is_late && !has(watch->withheld, bit_of(f->type)))) {
             continue;
         }
-        take_kinds(t, watch, kinds & ONE_SHOT);
-        if (w->last_event != t->event_serial) {
-            w->last_event = t->event_serial;
-            f->deliver(f->arg, w, f->type, f->path);
+        if (notify(t, watch->watcher, f)) {
+            bool is_gone = f->type == EVENT_NODE_DELETED && !f->is_late;
+            set_state(t, watch, watch->kinds, is_gone ? 0 : watch->withheld & ~bit_of(f->type));
+            take_kinds(t, watch, kinds & ONE_SHOT);
+        } else if (!f->is_late) {
+            withhold(t, watch, f->type);
         }
     }
     drop_path_if_unused(t, p);
 }
 
+/* Fires the recursive watches on the ancestors of the event's path. */
 static void fire_above(struct watch_table *t, const struct firing *f)
 {
     struct slice parent;
@@ -224,27 +324,64 @@ static void fire_above(struct watch_table *t, const struct firing *f)
     struct slice at = f->path;
     while (t->recursive_count > 0 && path_split(path_normal(at), &parent, &name)) {
         at = parent;
-        fire_at(t, path_for_client(at), WATCH_RECURSIVE, f);
+        const struct watch_path *p = find_path(t, path_for_client(at));
+        if (!p) {
+            continue;
+        }
+        list_for_each (it, &p->watches) {
+            const struct watch *watch = list_entry(it, struct watch, by_path);
+            bool is_due = !f->is_late || f->zxid >= watch->watcher->withheld_zxid;
+            if (has(watch->kinds, WATCH_RECURSIVE) && is_due) {
+                notify(t, watch->watcher, f);
+            }
+        }
     }
 }
 
+static void fire_late(struct watch_table *t, struct firing f, enum watch_event_type type)
+{
+    f.type = type;
+    f.is_late = true;
+    t->event_serial++;
+    if (type == EVENT_NODE_DATA_CHANGED) {
+        fire_above(t, &f);
+    }
+    fire_at(t, &f);
+}
+
 void watch_trigger_path(struct watch_table *t, enum watch_event_type type, struct slice path,
-                        watch_deliver_fn *deliver, void *arg)
+                        int64_t zxid, watch_deliver_fn *deliver, void *arg)
 {
     if (t->by_key.count == 0) {
         return;
     }
-    struct firing f = { type, path_for_client(path), deliver, arg };
+    struct firing f = { type, path_for_client(path), zxid, false, deliver, arg };
+    if (type == EVENT_NODE_CREATED) {
+        fire_late(t, f, EVENT_NODE_DELETED);
+    }
     t->event_serial++;
     fire_above(t, &f); /* first: who watches a tree keeps a copy of it, which others read */
-    fire_at(t, f.path, type == EVENT_NODE_DELETED ? WATCH_ANY : WATCH_ON_DATA, &f);
+    fire_at(t, &f);
     struct slice parent;
     struct slice name;
     if (type != EVENT_NODE_DATA_CHANGED && path_split(f.path, &parent, &name)) {
-        f = (struct firing){ EVENT_NODE_CHILDREN_CHANGED, path_for_client(parent), deliver, arg };
+        f.type = EVENT_NODE_CHILDREN_CHANGED;
+        f.path = path_for_client(parent);
         t->event_serial++;
-        fire_at(t, f.path, WATCH_ON_CHILDREN, &f);
+        fire_at(t, &f);
     }
+}
+
+void watch_trigger_withheld(struct watch_table *t, struct slice path, int64_t mzxid,
+                            watch_deliver_fn *deliver, void *arg)
+{
+    const struct firing f = {
+        .path = path_for_client(path), .zxid = mzxid, .deliver = deliver, .arg = arg
+    };
+    fire_late(t, f, EVENT_NODE_DELETED);
+    fire_late(t, f, EVENT_NODE_CREATED);
+    fire_late(t, f, EVENT_NODE_DATA_CHANGED);
+    fire_late(t, f, EVENT_NODE_CHILDREN_CHANGED);
 }
 
 struct visit {

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/buf.h"
@@ -16,6 +17,8 @@ enum { WATCHERS = 3 };
 struct world {
     struct watch_table table;
     struct watcher watchers[WATCHERS];
+    bool is_denied[WATCHERS];
+    int64_t zxid;
     struct buf told; /* "0:created /a, 1:children /," */
 };
 
@@ -42,13 +45,17 @@ static void fini(struct world *w)
     buf_fini(&w->told);
 }
 
-static void deliver(void *arg, struct watcher *watcher, enum watch_event_type type,
+static bool deliver(void *arg, struct watcher *watcher, enum watch_event_type type,
                     struct slice path)
 {
     static const char *names[] = { "", "created", "deleted", "changed", "children" };
     struct world *w = arg;
+    if (w->is_denied[watcher - w->watchers]) {
+        return false;
+    }
     buf_printf(&w->told, "%d:%s %.*s,", (int)(watcher - w->watchers), names[type], path.len,
                (const char *)path.data);
+    return true;
 }
 
 static void add(struct world *w, int watcher, enum watch_kind kind, const char *path)
@@ -59,7 +66,7 @@ static void add(struct world *w, int watcher, enum watch_kind kind, const char *
 static void expect(struct world *w, enum watch_event_type type, const char *path, const char *told)
 {
     buf_reset(&w->told);
-    watch_trigger_path(&w->table, type, slice_of_str(path), deliver, w);
+    watch_trigger_path(&w->table, type, slice_of_str(path), ++w->zxid, deliver, w);
     buf_append(&w->told, "", 1);
     assert_string_equal((const char *)w->told.data, told);
 }
@@ -148,10 +155,135 @@ static void test_counts_are_apaches(void **state)
     fini(&w);
 }
 
+static void expect_after_acl(struct world *w, const char *path, int64_t mzxid, const char *told)
+{
+    buf_reset(&w->told);
+    watch_trigger_withheld(&w->table, slice_of_str(path), mzxid, deliver, w);
+    buf_append(&w->told, "", 1);
+    assert_string_equal((const char *)w->told.data, told);
+}
+
+static void test_withheld_events_fire_once_the_watcher_may_read(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w);
+    add(&w, 0, WATCH_DATA, "/a");
+    add(&w, 0, WATCH_CHILD, "/a");
+    add(&w, 1, WATCH_PERSISTENT, "/a");
+    add(&w, 2, WATCH_DATA, "/a");
+    expect_after_acl(&w, "/a", 0, "");
+    w.is_denied[0] = w.is_denied[1] = true;
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a", "2:changed /a,");
+    expect(&w, EVENT_NODE_CREATED, "/a/b", "");
+    expect_after_acl(&w, "/a", 1, "");
+    w.is_denied[0] = w.is_denied[1] = false;
+    expect_after_acl(&w, "/a", 1, "0:changed /a,1:changed /a,0:children /a,1:children /a,");
+    expect_after_acl(&w, "/a", 1, "");
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a", "1:changed /a,");
+    fini(&w);
+}
+
+static void test_read_makes_a_withheld_event_needless(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w);
+    add(&w, 0, WATCH_DATA, "/a");
+    add(&w, 0, WATCH_CHILD, "/b");
+    w.is_denied[0] = true;
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a", "");
+    expect(&w, EVENT_NODE_DELETED, "/b", "");
+    w.is_denied[0] = false;
+    add(&w, 0, WATCH_DATA, "/a");
+    add(&w, 0, WATCH_DATA, "/b");
+    expect_after_acl(&w, "/a", 1, "");
+    expect(&w, EVENT_NODE_CREATED, "/b", "0:created /b,");
+    assert_int_equal(watch_count(&w.table), 1);
+    fini(&w);
+}
+
+static void test_withheld_deletion_fires_when_a_readable_znode_follows(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w);
+    add(&w, 0, WATCH_DATA, "/a");
+    add(&w, 0, WATCH_CHILD, "/a");
+    add(&w, 1, WATCH_PERSISTENT, "/a");
+    w.is_denied[0] = w.is_denied[1] = true;
+    expect(&w, EVENT_NODE_DELETED, "/a", "");
+    w.is_denied[0] = false;
+    expect(&w, EVENT_NODE_CREATED, "/a", "0:deleted /a,");
+    w.is_denied[1] = false;
+    expect_after_acl(&w, "/a", 2, "1:deleted /a,1:created /a,");
+    assert_int_equal(watch_count(&w.table), 1);
+    fini(&w);
+}
+
+static void test_znode_that_came_and_went_unseen_leaves_no_trace(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w);
+    add(&w, 0, WATCH_DATA, "/a");
+    w.is_denied[0] = true;
+    expect(&w, EVENT_NODE_CREATED, "/a", "");
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a", "");
+    expect(&w, EVENT_NODE_DELETED, "/a", "");
+    w.is_denied[0] = false;
+    expect(&w, EVENT_NODE_CREATED, "/a", "0:created /a,");
+    fini(&w);
+}
+
+static void test_watches_of_deleted_znodes_are_bounded(void **state)
+{
+    (void)state;
+    struct world w;
+    char path[16];
+    init(&w);
+    w.is_denied[0] = true;
+    for (int i = 0; i < WATCH_ORPHANS_MAX + 10; i++) {
+        snprintf(path, sizeof(path), "/%d", i);
+        add(&w, 0, WATCH_DATA, path);
+        expect(&w, EVENT_NODE_DELETED, path, "");
+    }
+    assert_int_equal(watch_count(&w.table), WATCH_ORPHANS_MAX);
+    w.is_denied[0] = false;
+    expect(&w, EVENT_NODE_CREATED, "/9", "");
+    expect(&w, EVENT_NODE_CREATED, "/10", "0:deleted /10,");
+    fini(&w);
+}
+
+static void test_recursive_watch_needs_no_memory_for_withheld_events(void **state)
+{
+    (void)state;
+    struct world w;
+    init(&w);
+    add(&w, 0, WATCH_RECURSIVE, "/");
+    add(&w, 1, WATCH_RECURSIVE, "/a");
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a/old", "1:changed /a/old,0:changed /a/old,");
+    w.is_denied[0] = true;
+    expect(&w, EVENT_NODE_DATA_CHANGED, "/a/b", "1:changed /a/b,");
+    expect(&w, EVENT_NODE_CREATED, "/a/c", "1:created /a/c,");
+    assert_int_equal(watch_count(&w.table), 2);
+    w.is_denied[0] = false;
+    expect_after_acl(&w, "/a/old", 1, "");
+    expect_after_acl(&w, "/a/b", 2, "0:changed /a/b,");
+    expect_after_acl(&w, "/a/c", 3, "0:changed /a/c,");
+    fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_shot_watches_fire_once),
+        cmocka_unit_test(test_withheld_events_fire_once_the_watcher_may_read),
+        cmocka_unit_test(test_read_makes_a_withheld_event_needless),
+        cmocka_unit_test(test_withheld_deletion_fires_when_a_readable_znode_follows),
+        cmocka_unit_test(test_znode_that_came_and_went_unseen_leaves_no_trace),
+        cmocka_unit_test(test_watches_of_deleted_znodes_are_bounded),
+        cmocka_unit_test(test_recursive_watch_needs_no_memory_for_withheld_events),
         cmocka_unit_test(test_W10_kinds_on_one_path_are_apart),
         cmocka_unit_test(test_deletion_is_told_once_however_it_is_watched),
         cmocka_unit_test(test_recursive_watch_sees_all_below_but_no_children_events),
