@@ -13,6 +13,7 @@ struct watch {
     struct list link;
     char path[ENSEMBLE_PATH_BYTES];
     int kinds;
+    int withheld; /* the kinds whose change was withheld */
 };
 
 static struct {
@@ -24,6 +25,7 @@ static struct {
     int64_t zxid_before;
     bool is_trying;
     bool is_discreet;
+    bool keeps_watches; /* of withheld changes, as zkserver does */
     bool refuses_add_watch;
     void (*observer)(const struct entry *e);
 } tree;
@@ -151,6 +153,7 @@ void ensemble_begin(void)
     list_init(&tree.before);
     tree.zxid = first_zxid;
     tree.is_discreet = chance_one_in(2);
+    tree.keeps_watches = tree.is_discreet && chance_one_in(2);
     tree.refuses_add_watch = chance_one_in(8);
     struct entry *root = ensemble_entry("/");
     root->is_there = true;
@@ -185,6 +188,7 @@ void watcher_begin(struct watcher *w, void (*on_event)(void *owner, int type, co
                    void *owner)
 {
     list_init(&w->watches);
+    w->withheld_zxid = INT64_MAX;
     w->on_event = on_event;
     w->owner = owner;
     list_init(&w->link);
@@ -210,6 +214,7 @@ void watcher_add(struct watcher *w, const char *path, int kinds)
         list_push_back(&w->watches, &watch->link);
     }
     watch->kinds |= kinds;
+    watch->withheld &= ~kinds;
 }
 
 bool watcher_has(const struct watcher *w, const char *path, int kinds)
@@ -266,8 +271,42 @@ static void fire(const char *path, int kinds, int type)
     list_for_each (l, &tree.watchers) {
         struct watcher *w = list_entry(l, struct watcher, link);
         bool is_seen = type != ZOO_CHILD_EVENT && has_tree_watch(w, path);
-        if ((watcher_remove(w, path, kinds) || is_seen) && is_told) {
+        if (!is_told && tree.keeps_watches && type != ZOO_DELETED_EVENT) {
+            watcher_withhold(w, path, kinds, tree.zxid);
+        } else if ((watcher_remove(w, path, kinds) || is_seen) && is_told) {
             w->on_event(w->owner, type, path);
+        }
+    }
+}
+
+void watcher_withhold(struct watcher *w, const char *path, int kinds, int64_t zxid)
+{
+    struct watch *watch = find_watch(w, path);
+    if (tree.keeps_watches && watch) {
+        watch->withheld |= watch->kinds & kinds;
+    }
+    if (tree.keeps_watches && zxid < w->withheld_zxid) {
+        w->withheld_zxid = zxid;
+    }
+}
+
+static bool take_withheld(struct watcher *w, const char *path, int kind)
+{
+    const struct watch *watch = find_watch(w, path);
+    return watch && watch->withheld & kind && watcher_remove(w, path, kind);
+}
+
+/* Sends the events that were withheld while the znode was unreadable. */
+static void fire_withheld(const struct entry *e)
+{
+    list_for_each (l, &tree.watchers) {
+        struct watcher *w = list_entry(l, struct watcher, link);
+        bool is_seen = has_tree_watch(w, e->path) && e->stat.mzxid >= w->withheld_zxid;
+        if (take_withheld(w, e->path, WATCH_DATA) || is_seen) {
+            w->on_event(w->owner, ZOO_CHANGED_EVENT, e->path);
+        }
+        if (take_withheld(w, e->path, WATCH_KIDS)) {
+            w->on_event(w->owner, ZOO_CHILD_EVENT, e->path);
         }
     }
 }
@@ -299,12 +338,16 @@ int ensemble_set_acl(const char *path, int perms, struct metadata metadata, int 
     if (!e->is_there || (aversion != -1 && aversion != e->stat.aversion)) {
         return e->is_there ? ZBADVERSION : ZNONODE;
     }
+    bool admits = perms & ~e->perms & ZOO_PERM_READ;
     e->acl_zxid = ++tree.zxid;
     e->perms = perms;
     e->metadata = metadata;
     e->stat.aversion++;
     timeline_note("ensemble  %llx  grants %d at %s, mode %o, uid %u", (unsigned long long)tree.zxid,
                   perms, path, metadata.mode, metadata.uid);
+    if (admits && !tree.is_trying) {
+        fire_withheld(e);
+    }
     if (tree.observer) {
         tree.observer(e);
     }

@@ -54,6 +54,7 @@ enum {
 struct watcher {
     struct list link;
     struct list watches;
+    int64_t withheld_zxid; /* the earliest change that was withheld from it, or INT64_MAX */
     void (*on_event)(void *owner, int type, const char *path);
     void *owner;
 };
@@ -83,13 +84,14 @@ int ensemble_set(const char *path, const void *data, int len, int version);
 void ensemble_set_again(const char *path);
 int ensemble_delete(const char *path, int version);
 int ensemble_check(const char *path, int version);
-/* No watch tells of it. */
+/* No watch tells of it, but it can release withheld events. */
 void ensemble_set_perms(const char *path, int perms);
 int ensemble_set_acl(const char *path, int perms, struct metadata metadata, int aversion);
 /* fn sees each znode after each of its changes. */
 void ensemble_observe(void (*fn)(const struct entry *e));
 /* Servers since 3.8.4 tell nobody of a change who may not read the znode, and forget his watch; nor do they give him its Stat.
- * Those of some runs do. */
+ * Those of some runs do. In half of those runs they keep the watch until the znode is readable
+ * again, as zkserver does, unless the znode is deleted. */
 bool ensemble_is_discreet(void);
 /* In some runs, as with WatchManagerOptimized. The connection stays open. */
 bool ensemble_refuses_add_watch(void);
@@ -104,6 +106,8 @@ void ensemble_end_session(int64_t owner);
 void watcher_begin(struct watcher *w, void (*on_event)(void *owner, int type, const char *path), void *owner);
 void watcher_end(struct watcher *w);
 void watcher_add(struct watcher *w, const char *path, int kinds);
+/* Records that a change was withheld from the watcher, if this run's servers do so. */
+void watcher_withhold(struct watcher *w, const char *path, int kinds, int64_t zxid);
 bool watcher_has(const struct watcher *w, const char *path, int kinds);
 /* What was there of these kinds. */
 int watcher_remove(struct watcher *w, const char *path, int kinds);

@@ -249,4 +249,7 @@ void server_watch_again(struct zkc *z, const char *path, int kinds, int64_t zxid
     } else if (kinds & WATCH_KIDS) {
         watcher_add(&z->server, path, WATCH_KIDS);
     }
+    if (ensemble_may(path, ZOO_PERM_READ) != ZOK) {
+        watcher_withhold(&z->server, path, kinds & (WATCH_DATA | WATCH_KIDS), e->stat.mzxid);
+    }
 }

@@ -26,6 +26,7 @@
 #include "fusefs/core/read/fetch.h"
 #include "fusefs/core/read/perms.h"
 #include "fusefs/core/read/quota.h"
+#include "fusefs/core/read/recheck.h"
 #include "fusefs/core/step/new_acl.h"
 #include "fusefs/core/step/request.h"
 #include "fusefs/core/step/zk_request.h"
@@ -50,6 +51,7 @@ struct check {
     int pending; /* the answers that are missing, and one more while they are being requested */
     int acl_rc;
     bool is_repeated;
+    uint64_t outdated_count; /* recheck.outdated_count when the question was asked */
     struct quota_room room;
     unsigned quota_changes; /* zkc_state.quota_changes when the room was asked for */
     int64_t fits;           /* the largest size for which the answer holds */
@@ -105,8 +107,23 @@ static bool is_outage(int err)
     return err == ETIMEDOUT || err == EHOSTDOWN || err == EROFS || err == EIO;
 }
 
+/* Returns true if the answer has revealed a change whose event the server withheld, and the holder
+ * of a lock may have based this save on the value before that change. */
+static bool may_lose_update(const struct check *c)
+{
+    const struct core *core = c->deferred->r.core;
+    const struct question *q = &c->asked;
+    bool appends = q->handle && q->handle->writer.appends;
+    return core->has_locks && q->perm == ZOO_PERM_WRITE && !appends &&
+           core->recheck->outdated_count != c->outdated_count &&
+           core->recheck->outdated_ino == q->node->ino;
+}
+
 static struct failure explain(const struct check *c, int err)
 {
+    if (err == EIO && may_lose_update(c)) {
+        return (struct failure){ err, CAUSE_CONFLICT };
+    }
     if (err == ESTALE && c->asked.perm == ZOO_PERM_CREATE) {
         return (struct failure){ err, CAUSE_PARENT_DELETED };
     }
@@ -252,6 +269,9 @@ static void decide(struct check *c)
     if (!err && c->room.rc != ZNONODE && c->room.rc != ZNOAUTH) {
         err = errno_from_zk(c->room.rc);
     }
+    if (!err && may_lose_update(c)) {
+        err = EIO; /* after ESTALE, the kernel would repeat an open, which would then succeed */
+    }
     if (!err && may_exceed_quota(c)) {
         try_change(c, c->asked.size);
     } else if (!err && (is_grant_uncertain(c) || find_doubts(c->deferred->r.core, &c->asked))) {
@@ -286,6 +306,7 @@ static void ask_for_room(struct check *c)
 static void ask(struct check *c)
 {
     c->pending = 2;
+    c->outdated_count = c->deferred->r.core->recheck->outdated_count;
     fetch_synced_perms(c->deferred->r.core, c->asked.node, on_acl, c);
     ask_for_room(c);
     decide(c);

@@ -16,6 +16,7 @@ struct inode_fetch *inode_fetch_need(struct inode *inode)
         }
         list_init(&fetch->to_arm);
         list_init(&fetch->unwatched);
+        list_init(&fetch->denied);
         inode->fetch = fetch;
     }
     return inode->fetch;
@@ -28,7 +29,8 @@ static bool is_used(const struct inode_fetch *fetch)
             return true;
         }
     }
-    return !list_is_empty(&fetch->to_arm) || !list_is_empty(&fetch->unwatched);
+    return !list_is_empty(&fetch->to_arm) || !list_is_empty(&fetch->unwatched) ||
+           !list_is_empty(&fetch->denied);
 }
 
 void inode_fetch_trim(struct inode *inode)
@@ -43,6 +45,7 @@ void inode_fetch_free(struct inode *inode)
     if (inode->fetch) {
         list_remove(&inode->fetch->to_arm);
         list_remove(&inode->fetch->unwatched);
+        list_remove(&inode->fetch->denied);
         free(inode->fetch);
         inode->fetch = NULL;
     }

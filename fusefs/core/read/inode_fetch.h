@@ -23,6 +23,8 @@ struct inode_fetch {
     struct list to_arm;
     /* Links the inode into refetch.now or refetch.later, until its watch is set again. */
     struct list unwatched;
+    /* Links the inode into recheck.denied, until the mount may read its znode again. */
+    struct list denied;
 };
 
 /* Returns inode->fetch, and allocates it if necessary. The caller must then add to one of the

@@ -199,6 +199,28 @@ struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct St
     return plan;
 }
 
+bool refresh_plan_has_missed(const struct inode *inode, const struct Stat *now)
+{
+    const struct inode_local_writes *local = inode_local(inode);
+    if (inode->dead || !inode->stat_known || local->writing > 0 || local->deleting > 0) {
+        return false;
+    }
+    bool is_listed = inode->dir.listing && watch_has_children(inode->watch) &&
+                     inode->dir.child_watch.state == CHILD_WATCH_SET;
+    return (watch_has_data(inode->watch) && now->mzxid > inode->stat.mzxid) ||
+           (is_listed && now->pzxid > inode->dir.listed_pzxid);
+}
+
+struct refresh_plan refresh_plan_after_denial(struct inode *inode, int64_t now_ms)
+{
+    struct refresh_plan plan = refresh_plan_after_watch(inode, REFRESH_DATA_SET, now_ms);
+    if (plan.leads_on && inode->dir.listing) {
+        watch_state_step(&inode->watch, WATCH_CHILDREN_DROPPED);
+        plan.children = true;
+    }
+    return plan;
+}
+
 /* ---- reads that were postponed by the limit on background requests --------------------------- */
 
 static bool lacks_child_watch(const struct inode *inode)

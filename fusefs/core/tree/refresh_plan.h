@@ -72,6 +72,11 @@ struct refresh_plan refresh_plan_relist(const struct inode *dir, int64_t now_ms)
  * read. */
 struct refresh_plan refresh_plan_after_stat(struct inode *inode, const struct Stat *now,
                                             int64_t now_ms);
+/* Returns true if the Stat shows a change that has not fired the inode's watches. A server sends
+ * an event before any reply that shows its change, so the server has withheld that event. */
+bool refresh_plan_has_missed(const struct inode *inode, const struct Stat *now);
+/* Returns the reads for a znode that the mount may read again. None of its watches is trusted. */
+struct refresh_plan refresh_plan_after_denial(struct inode *inode, int64_t now_ms);
 /* Returns the reads that revalidate a znode that was cached in an earlier session. It leaves out
  * the reads that a program has already caused in the new session. */
 struct refresh_plan refresh_plan_after_session(const struct inode *inode);
