@@ -44,10 +44,7 @@ def test_E16_a_blip_keeps_no_member_out(new_network, new_ensemble, bench, member
         for number in range(part, BLIPS, PARTS):
             seconds = SHORTEST_S + (LONGEST_S - SHORTEST_S) * number / (BLIPS - 1)
             before = ensemble.elections()
-            leader = ensemble.leader().host.name
-            network.split([leader], [name for name in names if name != leader])
-            time.sleep(seconds)
-            network.heal()
+            network.blip(ensemble.leader().host.name, seconds)
             healed = time.monotonic()
             time.sleep(AFTERMATH_S)
             wait_for("all members serve", lambda: all_serve(ensemble), pause=0.05)

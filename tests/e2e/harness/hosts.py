@@ -15,6 +15,7 @@ import os
 import re
 import secrets
 import subprocess
+import time
 from pathlib import Path
 
 from .namespaces import NAMESPACES, enter
@@ -157,6 +158,13 @@ class Network:
             for source in one
             for target in other
         )
+
+    def blip(self, name, seconds):
+        """Drops all packets to and from one host for that long. The network must have no weather."""
+        port = ["ip", "-netns", f"{self.prefix}-switch", "link", "set", f"port{list(self.hosts).index(name) + 1}"]
+        _run([*port, "nomaster"])
+        time.sleep(seconds)
+        _run([*port, "master", "bridge"])
 
     def favour_switch(self):
         """Keeps a busy machine from adding to the delays of the weather."""
