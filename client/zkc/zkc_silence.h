@@ -83,7 +83,7 @@ enum zkc_silence_action zkc_silence_step(struct zkc_silence *s, const struct zkc
                                          int64_t now_ms, int *wait_ms);
 
 /* Returns the probe timing for a request that confirms that a lock is still held. The lock's holder
- * ends its job if the confirmation takes more than 35% of the session timeout. */
+ * ends its job if the confirmation takes more than 40% of the session timeout. */
 struct zkc_silence_timing zkc_silence_timing_of_lease(int session_timeout_ms);
 /* Returns the probe timing for a connection attempt. is_alone is true if the mount is starting and
  * has only one server address. A probe can then help only if that address is a load balancer. */

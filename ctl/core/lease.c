@@ -9,7 +9,7 @@ void lease_confirm(struct lease *lease, int64_t asked_ms, int64_t timeout_ms)
         lease->terminate_ms = 0;
         lease->kill_ms = 0;
     } else if (lease->phase == LEASE_HELD) {
-        lease->terminate_ms = asked_ms + timeout_ms * 2 / 5;
+        lease->terminate_ms = asked_ms + timeout_ms * 9 / 20;
         lease->kill_ms = asked_ms + timeout_ms / 2;
     }
 }

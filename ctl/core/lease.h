@@ -10,14 +10,14 @@
  * The caller regularly requests a confirmation of the session. A confirmation that was requested at
  * time t proves that the session lasts until t + T/2, where T is the session timeout
  * (docs/mount/control-files.md). Unless a newer confirmation arrives, the command gets SIGTERM at t
- * + 2T/5 and SIGKILL at t + T/2. The phases are:
+ * + 9T/20 and SIGKILL at t + T/2. The phases are:
  *
  *      LEASE_HELD --> LEASE_TERMINATING --> LEASE_KILLING
  *
  * Only the time of SIGKILL keeps two holders apart. The time of SIGTERM and the rate of the
- * requests decide how late a reply may be, which is 2T/5 - T/20, or 3.5 seconds by default. That
- * covers two log syncs of 1.5 seconds, since a request can just miss a sync. It also covers a pause
- * of two seconds and the election that follows it.
+ * requests decide how late a reply may be, which is 9T/20 - T/20, or 4 seconds by default. That
+ * covers two log syncs of 1.5 seconds, since a request can just miss a sync. It also covers a blip
+ * of two seconds, the second for which TCP may wait afterwards, and a move between distant servers.
  */
 #include <stdint.h>
 

@@ -73,11 +73,13 @@ static void dismiss(struct client_port *port, const struct peer_address *peer)
     port->count--;
 }
 
-/* Neither option is worth refusing a client for. */
+/* No option is worth refusing a client for. */
 static void tune(const struct client_port *port, int fd)
 {
     int on = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    /* An exponential back-off would delay a lost reply far beyond the end of a blip. */
+    setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof(on));
     if (port->keepalive) {
         setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     }

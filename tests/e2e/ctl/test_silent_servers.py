@@ -5,6 +5,7 @@ The lease is a fixed timer, and a move to another server takes many round trips,
 machine. So the programs and the network of these tests run at a higher priority. The tests still fail if the whole machine
 stalls for seconds."""
 import contextlib
+import itertools
 import signal
 import threading
 import time
@@ -116,8 +117,8 @@ def new_site(bench, new_network, new_ensemble):
 
 
 def outlast_lease(session_s):
-    """A job whose lock is not confirmed again ends within two fifths of the session timeout."""
-    time.sleep(session_s * 2 / 5 + 0.5)
+    """A job whose lock is not confirmed again ends within 45% of the session timeout."""
+    time.sleep(session_s * 0.45 + 0.5)
 
 
 def boot_until_one_leaves_the_silent_server(site, hosts, *options, tries=10):
@@ -343,24 +344,21 @@ def test_slow_log_ends_no_job(bench, new_server, new_ensemble, members, kind):
 
 
 @pytest.mark.long("repeats a blip in each phase of the lease")
-def test_blips_of_the_mounts_link_end_no_job(bench, new_site):
-    """Each blip lasts almost two seconds. The mount then has to wait for TCP to resend, or to move to another server."""
-    site = new_site(weather=True, tickTime=2000, syncLimit=5)
-    ways = [way for name in SERVERS for way in ((name, "h"), ("h", name))]
-    calm, blip = ({way: Weather(delay_ms=25, loss=loss) for way in ways} for loss in (0.0, 1.0))
+@pytest.mark.parametrize("victim", ["mount", "leader"])
+def test_blips_end_no_job(new_site, victim):
+    """The members are 150 ms apart, the mount uses the leader, and one host's link drops everything for almost two seconds."""
+    site = new_site(weather=True, tickTime=2000, initLimit=10, syncLimit=5)
+    calm = {way: Weather(delay_ms=75) for way in itertools.permutations(SERVERS, 2)}
     site.network.set_weather(calm)
-    mount = site.mount(site.ensemble.hosts, "session_timeout=10")
-    mount.write("progress", b"0")
+    leader = site.ensemble.leader()
+    mount = site.mount_on(leader.hosts, site.ensemble.hosts, "session_timeout=10")
     jobs = site.start_jobs(["lock", mount / "lock"])
-    saves = 'until [ -e finish ]; do date | dd of="$0" status=none conv=notrunc; done'
-    jobs.append(bench.spawn(["sh", "-c", saves, mount / "progress"], "saver"))
-    try:
-        for number in range(8):
-            time.sleep(2.5 + number / 16)
-            site.network.set_weather(blip)
-            time.sleep(1.95)
-            site.network.set_weather(calm)
-        outlast_lease(10)
-        site.finish(jobs)
-    finally:
-        bench.path("finish").touch()
+    host = "h" if victim == "mount" else leader.host.name
+    blip = {way: Weather(loss=1.0) for way in itertools.permutations([*SERVERS, "h"], 2) if host in way}
+    for number in range(4):
+        time.sleep(7 + number / 8)
+        site.network.set_weather({**calm, **blip})
+        time.sleep(1.95)
+        site.network.set_weather(calm)
+    outlast_lease(10)
+    site.finish(jobs)

@@ -18,11 +18,11 @@ static void test_lease_terminates_at_a_third_and_kills_at_half(void **state)
     struct lease lease = { .phase = LEASE_HELD };
     (void)state;
     lease_confirm(&lease, 1000, 6000);
-    assert_int_equal(lease_step(&lease, 3399), 0);
+    assert_int_equal(lease_step(&lease, 3699), 0);
     lease_confirm(&lease, 2000, 6000);
-    assert_int_equal(lease_step(&lease, 4399), 0);
-    assert_int_equal(lease_step(&lease, 4400), SIGTERM);
-    lease_confirm(&lease, 4401, 6000); /* too late */
+    assert_int_equal(lease_step(&lease, 4699), 0);
+    assert_int_equal(lease_step(&lease, 4700), SIGTERM);
+    lease_confirm(&lease, 4701, 6000); /* too late */
     assert_int_equal(lease_deadline(&lease), 5000);
     assert_int_equal(lease_step(&lease, 4999), 0);
     assert_int_equal(lease_step(&lease, 5000), SIGKILL);
