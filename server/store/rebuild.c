@@ -72,7 +72,7 @@ static int check_log_leads_to(const struct fsops *fs, const char *log_dir, int64
 {
     struct txnlog_reader *reader;
     struct txnlog_entry entry;
-    int rc = txnlog_reader_open(fs, log_dir, base, entry_bytes_max, &reader);
+    int rc = txnlog_reader_resume(fs, log_dir, base, entry_bytes_max, &reader);
     if (rc != 0) {
         return rc;
     }
@@ -81,7 +81,7 @@ static int check_log_leads_to(const struct fsops *fs, const char *log_dir, int64
         last = entry.zxid;
     }
     txnlog_reader_close(reader);
-    if (rc < 0 && rc != -ENODATA) {
+    if (rc < 0 && rc != -ENODATA && rc != -EBADMSG) {
         return rc;
     }
     return last == zxid ? 0 : -ENOENT;

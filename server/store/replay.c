@@ -221,8 +221,8 @@ static int fail_gap(struct replay *r, int64_t zxid)
 static int read_from(struct replay *r, const char *dir, struct txnlog_entry *entry)
 {
     if (!r->reader) {
-        int rc = txnlog_reader_open(r->options.fs, dir, r->zxid,
-                                    2 * r->options.files.frame_bytes_max, &r->reader);
+        int rc = txnlog_reader_resume(r->options.fs, dir, r->zxid,
+                                      2 * r->options.files.frame_bytes_max, &r->reader);
         if (rc != 0) {
             return replay_fail(r, rc, "cannot list %s: %s", dir, strerror(-rc));
         }

@@ -155,12 +155,21 @@ static bool is_whole_file_covered(const struct txnlog_damage *d, const struct su
                       : s->rest.ends_file && s->rest.newest_zxid <= d->snapshot_zxid;
 }
 
+/* `txnlog chop` ends a file at its first damage, and would so lose the txns between two. */
+static char *make_cut_command(const struct txnlog_damage *d, const char *word)
+{
+    return d->follows_damage ? xasprintf("truncate -s %" PRId64 " %s", d->offset, word)
+                             : xasprintf("zkserver txnlog chop -z 0x%" PRIx64 " %s",
+                                         (uint64_t)d->previous_zxid, word);
+}
+
 static char *advise_harmless_chop(const struct txnlog_damage *d, const char *start,
                                   const char *word)
 {
-    return xasprintf("%s off the damage, which loses no write, with `zkserver txnlog chop -z "
-                     "0x%" PRIx64 " %s`",
-                     start, (uint64_t)d->previous_zxid, word);
+    char *command = make_cut_command(d, word);
+    char *advice = xasprintf("%s off the damage, which loses no write, with `%s`", start, command);
+    free(command);
+    return advice;
 }
 
 /* Returns NULL if every repair loses txns. `word` is the file's path, quoted for the shell. */
@@ -206,15 +215,19 @@ static char *advise_giving_up(const struct txnlog_damage *d, const struct survey
                                     "txnlog dump --skip-damage %s`. Then " GIVE_UP ": move",
                          word);
     }
-    return xasprintf(IF_NO_COPY
-                     "first print the file's later valid txns with `zkserver txnlog dump "
-                     "--skip-damage %s`. They also stay in the original file, which chop keeps. "
-                     "%sThen " GIVE_UP " with: zkserver txnlog chop -z 0x%" PRIx64 " %s, and move",
-                     word,
-                     d->previous_zxid == 0
-                         ? "The first record is damaged, so chop empties only this file. "
-                         : "",
-                     (uint64_t)d->previous_zxid, word);
+    char *command = make_cut_command(d, word);
+    char *advice =
+        xasprintf(IF_NO_COPY "first print the file's later valid txns with `zkserver txnlog dump "
+                             "--skip-damage %s`. %s. %sThen " GIVE_UP " with: %s, and move",
+                  word,
+                  d->follows_damage ? "Copy the file to another directory"
+                                    : "They also stay in the original file, which chop keeps",
+                  d->previous_zxid == 0 && !d->follows_damage
+                      ? "The first record is damaged, so chop empties only this file. "
+                      : "",
+                  command);
+    free(command);
+    return advice;
 }
 
 /* Returns a sentence that says what giving up costs, or an empty string if that is only damage. */

@@ -11,9 +11,8 @@
  *      a snapshot has the file's last txn      txnlog chop, or move files away loses nothing
  *      otherwise                               txnlog chop, or move files away
  *
- * A repair deals with one damaged place, and the next start judges the log again. No repair removes
- * damage from the middle of a file, even if the snapshot covers it, because a znode's value can
- * contain records that would be taken for the next txns. These functions only read files.
+ * A repair deals with one damaged place, and the next start judges the log again. Damage that the
+ * snapshot is known to cover needs no repair (txnlog_covered.h). These functions only read files.
  */
 #include "server/store/txnlog_file.h"
 #include "server/store/version_dir.h"
@@ -24,6 +23,7 @@ struct txnlog_damage {
     const char *path;
     size_t entry_bytes_max;
     int64_t offset;         /* of the record that cannot be read, or 0 for the file's header */
+    bool follows_damage;    /* the reader has skipped earlier damage in this file */
     int64_t previous_zxid;  /* of the last valid record before the damage, or 0 */
     int64_t snapshot_zxid;  /* the server does not need the txns up to this zxid */
     int64_t next_file_zxid; /* the first zxid of the next log that the server would read, or 0 */

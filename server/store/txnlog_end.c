@@ -83,7 +83,7 @@ char *txnlog_end_find_obstacle(const struct fsops *fs, const char *dir, size_t e
     struct txnlog_reader *reader;
     struct txnlog_entry entry;
     if (snapshot_zxid >= zxid ||
-        txnlog_reader_open(fs, dir, snapshot_zxid, entry_bytes_max, &reader) != 0) {
+        txnlog_reader_resume(fs, dir, snapshot_zxid, entry_bytes_max, &reader) != 0) {
         return NULL;
     }
     int rc;

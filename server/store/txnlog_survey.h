@@ -4,7 +4,7 @@
 
 /*
  * Examines a damaged place in a log file: what is left of the record there, and where the log goes
- * on. Only tools and advice use this, so it never decides whether a server starts.
+ * on.
  */
 #include "server/store/txnlog_file.h"
 

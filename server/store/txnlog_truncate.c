@@ -114,7 +114,7 @@ static int cut_log(const struct fsops *fs, const char *dir, const struct version
 int txnlog_truncate(const struct fsops *fs, const char *dir, int64_t zxid, size_t entry_bytes_max)
 {
     struct txnlog_reader *reader;
-    int rc = txnlog_reader_open(fs, dir, zxid, entry_bytes_max, &reader);
+    int rc = txnlog_reader_resume(fs, dir, zxid, entry_bytes_max, &reader);
     if (rc != 0) {
         return rc;
     }

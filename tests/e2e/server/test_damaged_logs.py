@@ -17,6 +17,7 @@ from harness.servers import NEVER_MS
 
 COUNT = 40  # The znode /N is created by the txn with zxid N, from 2 on.
 ALL = set(range(2, COUNT + 1))
+SKIPPED = r" WARN +store .*log.1 is damaged at offset \d+; no write is lost"
 ACL = "system.posix_acl_access"
 
 
@@ -117,18 +118,37 @@ def test_truncated_txns_can_be_read_from_the_copy(bench, stopped):
 
 
 def test_advised_repair_of_a_header_loses_nothing(stopped):
-    s = stopped(20)
+    s = stopped()
     s.damage("header", 1)
     s.paste("loses no .*? `(.*?)`", s.refusal())
     assert s.served() == ALL
 
 
-@pytest.mark.parametrize("kind", ["value", "head"])
-def test_log_that_a_snapshot_contains_is_chopped_without_loss(stopped, kind):
-    s = stopped(COUNT)
+@pytest.mark.parametrize("is_last_log", [True, False])
+@pytest.mark.parametrize("kind", ["value", "head", "length", "sign", "sector", "header", "mark"])
+def test_damage_that_a_snapshot_covers_costs_nothing(bench, stopped, kind, is_last_log):
+    bench.expect_log(SKIPPED)
+    s = stopped(25)
+    (s.files / "ackedZxid").write_bytes(s.mark)
+    if not is_last_log:
+        s.split(30)
+    s.damage("value", 25)
     s.damage(kind, 10)
-    s.paste("loses no write, with `(zkserver txnlog chop .*?)`", s.refusal())
+    done = tool(bench, "last-zxid", s.server.config)
+    assert (done.stdout, done.stderr) == (f"{COUNT:#x}\n", "")
+    done = tool(bench, "export", "/", s.server.config)
+    assert numbers_in(done.stdout) == ALL and "left out" not in done.stderr
     assert s.served() == ALL
+    assert re.search(SKIPPED, s.server.process.log())
+
+
+def test_advice_for_later_damage_keeps_the_txns_after_covered_damage(bench, stopped):
+    bench.expect_log(SKIPPED)
+    s = stopped(20)
+    s.damage("value", 30)
+    s.damage("value", 10)
+    s.paste("(truncate -s .*), and move", s.refusal())
+    assert s.served() == set(range(2, 30))
 
 
 @pytest.mark.parametrize(("kind", "shell"), [("length", "dash"), ("sign", "bash"), ("mark", "dash")])
@@ -190,8 +210,8 @@ def test_records_inside_a_value_are_not_taken_for_txns(bench, stopped, kind):
 
 def test_refusal_counts_the_txns_that_a_chop_gives_up(stopped):
     s = stopped(20)
-    s.damage("value", 10)
-    assert "would give up 20 valid txns that the snapshot lacks" in s.refusal()
+    s.damage("value", 21)
+    assert "would give up 19 valid txns that the snapshot lacks" in s.refusal()
     chop_as_advised(s)
     assert s.served() == set(range(2, 21))
 
@@ -248,7 +268,7 @@ def test_chop_beyond_the_end_cuts_off_trailing_garbage(bench, stopped):
 def test_apache_starts_on_repaired_files(stopped, new_server):
     s = stopped(20)
     s.damage("value", 30)
-    s.damage("mark", 10)
+    s.damage("mark", 25)
     s.paste("loses no .*? `(.*?)`", s.refusal())
     chop_as_advised(s)
     assert s.served(new_server("apache", "apache", data=s.server.data)) == set(range(2, 30))
@@ -292,8 +312,8 @@ def test_last_zxid_warns_of_an_older_log_that_recovery_needs(bench, stopped, kin
         assert done.stdout == f"{COUNT:#x}\n"
         return done.stderr
 
-    assert warning() == ""
-    assert all("would not reach this zxid" in warning(*zxids) for zxids in ([10], [21], [29]))
+    assert warning() == warning(10) == ""
+    assert all("would not reach this zxid" in warning(zxid) for zxid in (21, 29))
     os.truncate(s.files / "snapshot.14", 100)
     assert warning() == ""
     assert "would not reach this zxid" in warning(10)

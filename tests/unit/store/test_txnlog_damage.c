@@ -18,6 +18,7 @@
 #include "server/store/txnlog_end.h"
 #include "server/store/txnlog_file.h"
 #include "server/store/txnlog_survey.h"
+#include "server/store/txnlog_truncate.h"
 #include "tests/lib/log_fixture.h"
 
 #define DIR "/d/version-2"
@@ -278,6 +279,90 @@ static void test_random_damage_is_refused_or_kept(void **state)
         fixture_teardown(&f);
     }
     assert_true(kept > SEEDS / 10 && refused > SEEDS / 10);
+}
+
+/* ---- damage that a snapshot covers ----------------------------------------------------------- */
+
+/* Returns the number of txns that a server with a snapshot of zxid reads, or -errno. */
+static int count_after(struct fake_fs *f, int64_t zxid)
+{
+    struct txnlog_reader *reader;
+    struct txnlog_entry entry;
+    int count = 0;
+    int rc = txnlog_reader_resume(fake_fs_ops(f), DIR, zxid, FIXTURE_ENTRY_MAX, &reader);
+    assert_int_equal(rc, 0);
+    while ((rc = txnlog_reader_next(reader, &entry)) == 1) {
+        assert_true(txnlog_is_next_zxid(zxid, entry.zxid));
+        zxid = entry.zxid;
+        count++;
+    }
+    txnlog_reader_close(reader);
+    return rc < 0 ? rc : count;
+}
+
+static void test_L4_random_damage_that_a_snapshot_covers_costs_nothing(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        void *f;
+        struct prng random;
+        prng_init(&random, seed);
+        assert_int_equal(setup(&f), 0);
+        struct sample s = write_sample(f, &random);
+        uint8_t *intact = xmemdup(s.bytes, s.len);
+        for (uint64_t i = 0; i <= seed % 3; i++) {
+            damage_sample(&s, &random);
+        }
+        fake_fs_put(f, s.path, s.bytes, s.len);
+        int64_t last = s.previous_zxid + (int64_t)s.count;
+        int later = seed % 2 ? 3 : 0;
+        if (later > 0) {
+            fixture_write_log(f, DIR, last + 1, last + later);
+        }
+        for (size_t i = 1; i <= s.count; i++) {
+            int got = count_after(f, s.previous_zxid + (int64_t)i);
+            bool has_all = got == (int)(s.count - i) + later;
+            size_t at = s.ends[i];
+            if (has_all) {
+                assert_memory_equal(intact + at, s.bytes + at, s.ends[s.count] - at);
+            } else if (i == s.count && memcmp(intact, s.bytes, TXNLOG_HEADER_BYTES) != 0) {
+                assert_int_equal(got, -EBADMSG); /* nothing shows that the file is a log */
+            } else {
+                assert_memory_not_equal(intact + at, s.bytes + at, s.len - at);
+            }
+        }
+        free(intact);
+        free(s.bytes);
+        fixture_teardown(&f);
+    }
+}
+
+static void test_L4_the_last_txns_of_an_epoch_are_skipped_only_if_covered(void **state)
+{
+    struct fake_fs *f = *state;
+    fixture_write_log(f, DIR, 1, 5);
+    fixture_write_log(f, DIR, epoch_2 + 1, epoch_2 + 2);
+    for (size_t at = record_at(f, LOG, 4); at < fixture_size(f, LOG); at++) {
+        fixture_flip(f, LOG, at);
+        assert_int_equal(count_after(f, 5), 2);
+        assert_int_equal(count_after(f, 4), -EBADMSG);
+        fixture_flip(f, LOG, at);
+    }
+    fixture_flip(f, LOG, record_at(f, LOG, 3) + IN_ENTRY);
+    fixture_flip(f, LOG, record_at(f, LOG, 4) + IN_ENTRY);
+    assert_int_equal(count_after(f, 5), 2);
+    assert_int_equal(count_after(f, 4), -EBADMSG);
+}
+
+static void test_S10_a_log_is_cut_after_covered_damage(void **state)
+{
+    struct fake_fs *f = *state;
+    int64_t last;
+    fixture_write_log(f, DIR, 1, 40);
+    zero(f, LOG, SECTOR_BYTES, 2 * (size_t)SECTOR_BYTES);
+    assert_int_equal(txnlog_truncate(fake_fs_ops(f), DIR, 30, FIXTURE_ENTRY_MAX), 0);
+    assert_int_equal(txnlog_find_last(fake_fs_ops(f), DIR, FIXTURE_ENTRY_MAX, &last), 0);
+    assert_int_equal(last, 30);
 }
 
 /* ---- copies ---------------------------------------------------------------------------------- */
@@ -686,6 +771,9 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_damage_is_refused_or_kept),
+        cmocka_unit_test(test_L4_random_damage_that_a_snapshot_covers_costs_nothing),
+        T(test_L4_the_last_txns_of_an_epoch_are_skipped_only_if_covered),
+        T(test_S10_a_log_is_cut_after_covered_damage),
         T(test_last_record_with_a_zeroed_head_is_kept),
         T(test_zeros_before_a_file_without_a_whole_record_are_noticed),
         T(test_repeated_start_makes_no_second_copy),
