@@ -64,7 +64,7 @@ int doubt_write_mark(const struct fsops *fs, int fd, int64_t zxid)
     return fs_write_full(fs, fd, text, MARK_BYTES, 0);
 }
 
-static int write_durably(const struct fsops *fs, const char *log_dir, int64_t zxid)
+int doubt_set_mark(const struct fsops *fs, const char *log_dir, int64_t zxid)
 {
     int fd = doubt_open_mark(fs, log_dir);
     if (fd < 0) {
@@ -76,13 +76,6 @@ static int write_durably(const struct fsops *fs, const char *log_dir, int64_t zx
     return rc;
 }
 
-int doubt_set_mark(const struct fsops *fs, const char *log_dir, int64_t zxid)
-{
-    int64_t old = doubt_read_mark(fs, log_dir);
-    int rc = write_durably(fs, log_dir, zxid);
-    return old >= 0 && old <= zxid ? 0 : rc;
-}
-
 /* An equal mark is written again, because an interrupted call may have left it unsynced. */
 int doubt_lower_mark(const struct fsops *fs, const char *log_dir, int64_t zxid)
 {
@@ -90,7 +83,7 @@ int doubt_lower_mark(const struct fsops *fs, const char *log_dir, int64_t zxid)
     if (old < 0) {
         return (int)old;
     }
-    return old > 0 && old >= zxid ? write_durably(fs, log_dir, zxid) : 0;
+    return old > 0 && old >= zxid ? doubt_set_mark(fs, log_dir, zxid) : 0;
 }
 
 /* ---- the doubt ------------------------------------------------------------------------------- */

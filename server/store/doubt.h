@@ -26,8 +26,7 @@ int64_t doubt_read_mark(const struct fsops *fs, const char *log_dir);
 int doubt_open_mark(const struct fsops *fs, const char *log_dir);
 /* Overwrites the mark with one call, and does not sync it. */
 int doubt_write_mark(const struct fsops *fs, int fd, int64_t zxid);
-/* Durably sets the mark to zxid, up to which the history must be durable. A mark that cannot be
- * raised is still a lower bound, so the call fails only if a higher one may remain. */
+/* Durably sets the mark to zxid, up to which the history must be durable. */
 int doubt_set_mark(const struct fsops *fs, const char *log_dir, int64_t zxid);
 /* Durably lowers the mark to zxid, if it is higher. Call it before every intended cut. */
 int doubt_lower_mark(const struct fsops *fs, const char *log_dir, int64_t zxid);

@@ -122,11 +122,12 @@ int rebuild_truncate(const struct fsops *fs, const char *snapshot_dir, const cha
 int rebuild_from_snapshot(const struct fsops *fs, const char *snapshot_dir, const char *log_dir,
                           int64_t zxid)
 {
-    int rc = doubt_set_mark(fs, log_dir, zxid);
+    int rc = doubt_lower_mark(fs, log_dir, zxid);
     rc = rc != 0 ? rc : remove_newer(fs, log_dir, VERSION_LOG, -1);
     if (rc == 0) {
         rc = remove_newer(fs, snapshot_dir, VERSION_SNAPSHOT, zxid);
     }
+    rc = rc != 0 ? rc : doubt_set_mark(fs, log_dir, zxid); /* a full disk has room only now */
     return rc != 0 ? rc : log_pair_begin(fs, snapshot_dir, log_dir);
 }
 

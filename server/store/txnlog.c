@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <libdeflate.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/assert.h"
 #include "common/buf.h"
+#include "common/log.h"
 #include "common/xalloc.h"
 #include "common/proto/wire.h"
 #include "server/store/doubt.h"
@@ -169,15 +171,25 @@ static int write_zeros(struct txnlog *log, int64_t end)
     return fs_write_full(log->fs, log->fd, log->zeros, (size_t)len, end);
 }
 
-/* D10. The mark is only a lower bound, so a failure need not stop the log. */
-static void move_mark(struct txnlog *log)
+/* D10. The file is opened for each batch, because a write to one that has been replaced or deleted
+ * would succeed and protect nothing. The previous descriptor serves if the process has no other, or
+ * if the directory has moved, since the open log has then moved with it. */
+static int move_mark(struct txnlog *log)
 {
-    if (log->mark_fd < 0) {
-        log->mark_fd = doubt_open_mark(log->fs, log->dir);
+    int fd = doubt_open_mark(log->fs, log->dir);
+    if (fd >= 0 && log->mark_fd >= 0) {
+        log->fs->close(log->fs->ctx, log->mark_fd);
     }
-    if (log->mark_fd >= 0) {
-        (void)doubt_write_mark(log->fs, log->mark_fd, log->last_zxid);
+    if (fd >= 0) {
+        log->mark_fd = fd;
     }
+    bool may_keep = fd == -EMFILE || fd == -ENFILE || fd == -ENOENT;
+    bool is_open = fd >= 0 || (may_keep && log->mark_fd >= 0);
+    int rc = is_open ? doubt_write_mark(log->fs, log->mark_fd, log->last_zxid) : fd;
+    if (rc != 0) {
+        log_warn("store", "cannot write %s/" DOUBT_MARK_NAME ": %s", log->dir, strerror(-rc));
+    }
+    return rc;
 }
 
 static int write_batch(struct txnlog *log)
@@ -202,7 +214,7 @@ static int write_batch(struct txnlog *log)
         rc = log->fs->fsync_dir(log->fs->ctx, log->dir);
     }
     if (rc == 0 && log->opts.force_sync && log->opts.moves_mark && !MUTANT(D10)) {
-        move_mark(log);
+        rc = move_mark(log);
     }
     if (rc == 0) {
         log->position += (int64_t)len;
