@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "ctl/base/turn_timer.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <time.h>
 
+#include "common/assert.h"
 #include "common/clock.h"
 #include "ctl/base/program.h"
 #include "ctl/base/signals.h"
@@ -15,13 +17,17 @@ static bool has_timer;
 static int64_t margin_ms = CTL_NEVER;
 static int64_t expected_ms = CTL_NEVER;
 
-void turn_timer_set_margin(int64_t duration_ms)
+int turn_timer_init(void)
 {
     struct sigevent event = { .sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL };
-    if (duration_ms != CTL_NEVER && !has_timer) {
-        has_timer = timer_create(CLOCK_MONOTONIC, &event, &timer) == 0;
-    }
-    margin_ms = has_timer ? signals_later(duration_ms, MARGIN_MIN_MS) : CTL_NEVER;
+    has_timer = timer_create(CLOCK_MONOTONIC, &event, &timer) == 0;
+    return has_timer ? 0 : -errno;
+}
+
+void turn_timer_set_margin(int64_t duration_ms)
+{
+    zk_assert(has_timer || duration_ms == CTL_NEVER);
+    margin_ms = signals_later(duration_ms, MARGIN_MIN_MS);
 }
 
 void turn_timer_expect(int64_t wake_ms)
@@ -34,7 +40,8 @@ void turn_timer_expect(int64_t wake_ms)
         left_ms = signals_later(wake_ms - clock_boot_ms(), 0) + margin_ms;
     }
     const struct itimerspec when = { .it_value = { left_ms / 1000, left_ms % 1000 * 1000000 } };
-    timer_settime(timer, 0, &when, NULL);
+    int rc = timer_settime(timer, 0, &when, NULL);
+    zk_assert(rc == 0);
     expected_ms = wake_ms;
 }
 

@@ -13,6 +13,8 @@
  */
 #include <stdint.h>
 
+/* Creates the timer, which must exist before a margin is set. Returns 0 or -errno. */
+int turn_timer_init(void);
 /* Sets how long the process may oversleep, which is at least five seconds. CTL_NEVER, the initial
  * value, turns the timer off. */
 void turn_timer_set_margin(int64_t duration_ms);

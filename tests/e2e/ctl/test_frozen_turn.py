@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from harness.ctl import await_log, state_of
+from harness.ctl import ZKFSCTL, await_log, state_of
 from harness.publishing import Group
 from harness.waiting import holds_for, wait_for
 
@@ -92,3 +92,11 @@ def test_follower_that_is_frozen_without_a_turn_survives(bench, ctl, mount):
     for follower in alone, idle:
         follower.signal(signal.SIGCONT)
     assert survives
+
+
+def test_follower_in_a_group_does_not_start_without_its_timer(bench, mount):
+    mount.write("conf", b"v1")
+    words = ["prlimit", "--sigpending=0", ZKFSCTL, "follow", mount / "conf", "--once", "--to", bench.path("copy")]
+    done = bench.run([*words, "--group", mount / "rollout"], check=False)
+    assert done.returncode == 1 and "ulimit -i" in done.stderr
+    bench.run(words)
