@@ -10,6 +10,7 @@
 #include "server/store/discard.h"
 #include "server/store/doubt.h"
 #include "server/store/rebuild.h"
+#include "server/store/served.h"
 #include "server/store/txnlog_tail.h"
 #include "tests/sim/world.h"
 
@@ -346,6 +347,7 @@ void node_save_epoch(struct world *w, struct node *n, const struct zab_action *a
                          : member_record_confirm(fs, n->snapshot_dir, &n->ensemble);
     if (rc == 0 && !is_accepted) {
         rc = epochs_write_current(fs, n->snapshot_dir, a->epoch);
+        rc = rc != 0 ? rc : served_record(fs, "/d");
         rc = rc != 0 ? rc : doubt_end(fs, n->log_dir);
         n->has_joined |= rc == 0;
         n->is_damaged &= rc != 0;

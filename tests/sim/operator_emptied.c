@@ -6,6 +6,7 @@
  * follows the acknowledged writes.
  */
 #include "server/core/identity.h"
+#include "server/store/served.h"
 #include "tests/sim/node_parts.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/world.h"
@@ -62,9 +63,14 @@ void operator_empty_disk(struct world *w, struct node *n)
     world_note(w, n->index, "emptied", 0, 0);
     w->operator.copies[n->index].was_emptied = true;
     ledger_disk_emptied(w, n);
+    /* Sometimes only version-2 is lost, and the rest of dataDir stays. */
+    bool keeps_marker = fake_fs_has(n->fs, "/d/" SERVED_NAME) && world_chance(w, 4);
     fake_fs_free(n->fs);
     n->fs = fake_fs_new();
     fake_fs_make_dir(n->fs, "/d");
+    if (keeps_marker) {
+        fake_fs_put(n->fs, "/d/" SERVED_NAME, "", 0);
+    }
     if (w->plan.needs_marker) {
         fake_fs_put(n->fs, "/d/initialize", "", 0);
     }

@@ -44,6 +44,7 @@ def begin_like_an_import(ensemble):
 def empty_and_start(servers):
     for server in servers:
         shutil.rmtree(server.data / "version-2")
+        (server.data / "hasServed").unlink()
         server.start(wait=False)
     wait_for("they elect a leader", lambda: all(server.is_serving() for server in servers))
 

@@ -32,6 +32,7 @@ def test_two_emptied_members_look_like_a_new_ensemble(bench):
         site.start_with_data().close()
         for sid in 1, 2:
             shutil.rmtree(site[sid].data / "version-2")
+            (site[sid].data / "hasServed").unlink()
         assert site.start_some((1, 2), THREE).paths(site[1]) == set()
 
 

@@ -9,9 +9,11 @@ from harness.admin import PROVIDER, HttpPort
 from harness.bench import ZKSERVER
 from harness.ensemble import IN_DOUBT_LINE
 from harness.tree import put
-from harness.waiting import wait_for
+from harness.waiting import holds_for, wait_for
 
 CUT_LINE = r" WARN +store "
+MARK_LINE = r" WARN +store cannot write \S+/ackedZxid"
+LOG_LINE = r" ERROR +\w+ cannot write the transaction log"
 
 
 def find_write(server):
@@ -126,3 +128,84 @@ def test_a_standalone_server_does_not_start_without_an_acknowledged_write(bench,
     bench.sh(re.search("`(rm .*)`", done.stderr)[1])
     client = server.start().client()
     assert client.exists("/first") and not client.exists("/paid")
+
+
+@pytest.mark.parametrize("has_log_dir", [False, True])
+def test_two_members_without_version_2_wait_for_the_third(bench, new_ensemble, has_log_dir):
+    bench.expect_log(r" ERROR +zab waiting for server.3")
+    ensemble = new_ensemble()
+    *pair, intact = ensemble.servers
+    for server in ensemble.servers if has_log_dir else ():
+        server.settings["dataLogDir"] = server.folder / "txns"
+        server.write_config()
+    put(ensemble.start().leader(), "/paid")
+    ensemble.wait_until_applied()
+    ensemble.close()
+    for server in pair:
+        for files in list(server.folder.glob("*/version-2")):
+            shutil.rmtree(files)
+        server.start(wait=False)
+    wait_for("they wait", lambda: any("waiting for server.3" in server.process.log() for server in pair))
+    assert not any(server.serves() for server in pair)
+    intact.start()
+    assert "/paid" in ensemble.wait_until_serving().assert_equal_trees()
+
+
+def block_the_mark(server):
+    """A directory cannot be written even by root."""
+    mark = server.data / "version-2/ackedZxid"
+    mark.unlink()
+    mark.mkdir()
+    return mark
+
+
+def test_a_standalone_server_stops_once_it_cannot_write_its_mark(bench, new_server):
+    bench.expect_log(MARK_LINE, LOG_LINE)
+    server = new_server("zkserver").start()
+    client = server.client()
+    block_the_mark(server)
+    result = client.create_async("/unprotected")
+    assert server.process.wait() == 1 and not result.successful()
+    server.close_clients()
+
+
+def test_a_member_stays_out_while_it_cannot_write_its_mark(bench, new_ensemble):
+    bench.expect_log(MARK_LINE, LOG_LINE)
+    ensemble = new_ensemble().start()
+    member = ensemble.followers()[0]
+    mark = block_the_mark(member)
+    put(ensemble.leader(), "/paid")
+    wait_for("it leaves", lambda: not member.serves())
+    mark.rmdir()
+    assert "/paid" in ensemble.wait_until_serving().assert_equal_trees()
+
+
+def test_a_member_with_covered_damage_leads_and_passes_on_every_write(bench, new_ensemble):
+    bench.expect_log(r" WARN +store .* no write is lost")
+    ensemble = new_ensemble(snapshotSizeFactor=0).start_led_by_the_last()
+    late, other, damaged = ensemble.servers
+    put(damaged, "/first")
+    ensemble.wait_until_applied()
+    late.stop()
+    for path in "/paid", "/later":
+        put(damaged, path)
+    other.kill9()
+    damaged.kill9()
+    bench.run([ZKSERVER, "snapshot", damaged.config])
+    log, _ = find_write(damaged)
+    log.write_bytes(log.read_bytes().replace(b"/paid", b"/XXXX"))
+    for server in damaged, late:
+        server.start(wait=False)
+    assert {"/paid", "/later"} <= set(ensemble.wait_until_serving().assert_equal_trees())
+
+
+@pytest.mark.slow
+def test_a_member_without_version_2_offers_readers_no_empty_tree(new_ensemble):
+    ensemble = new_ensemble(readonlymode__enabled="true")
+    put(ensemble.start().leader(), "/paid")
+    ensemble.close()
+    member = ensemble.servers[0]
+    empty(member)
+    member.start(wait=False)
+    wait_for("it listens", lambda: member.four_letter("ruok"), ignoring=(OSError,))
+    assert holds_for(5, lambda: member.four_letter("isro") != "ro")

@@ -15,6 +15,7 @@
 #include "server/store/number_file.h"
 #include "server/store/rebuild.h"
 #include "server/store/recovery.h"
+#include "server/store/served.h"
 #include "tests/lib/log_fixture.h"
 
 static const char dir[] = "/d/version-2";
@@ -158,6 +159,76 @@ static void test_D11_an_only_voter_changes_nothing_until_the_operator_consents(v
     assert_int_equal(doubt_exists(fake_fs_ops(*state), dir), 0);
 }
 
+static int mark_error; /* with which the mark cannot be opened for writing */
+
+static int open_unless_mark(void *ctx, const char *path, enum fs_mode mode)
+{
+    bool fails = mark_error != 0 && mode != FS_READ && strcmp(path, mark_path) == 0;
+    return fails ? -mark_error : fake_fs_ops(ctx)->open(ctx, path, mode);
+}
+
+static void test_D10_an_unwritable_mark_stops_a_server_but_no_tool(void **state)
+{
+    serve(*state, true);
+    struct fsops fs = *fake_fs_ops(*state);
+    fs.open = open_unless_mark;
+    mark_error = EACCES;
+    struct recovery_options options = { .data_dir = "/d", .log_dir = "/d", .frame_bytes_max = 99 };
+    struct recovery r;
+    assert_int_equal(recovery_run(&fs, &options, &r), -EACCES);
+    assert_non_null(strstr(r.error, DOUBT_MARK_NAME));
+    recovery_fini(&r);
+    options.is_offline = true;
+    assert_int_equal(recovery_run(&fs, &options, &r), 0);
+    recovery_fini(&r);
+}
+
+static int commit_with(struct txnlog *log, int64_t zxid, int error)
+{
+    mark_error = error;
+    assert_int_equal(fixture_append(log, zxid), 0);
+    return txnlog_commit(log);
+}
+
+static void test_D10_no_commit_succeeds_without_moving_the_mark(void **state)
+{
+    const struct txnlog_options options = { .moves_mark = true, .force_sync = true };
+    assert_int_equal(start(*state, ONLY_VOTER).rc, 0);
+    struct fsops fs = *fake_fs_ops(*state);
+    fs.open = open_unless_mark;
+    struct txnlog *log = txnlog_new(&fs, dir, &options, 0);
+    assert_int_equal(commit_with(log, 1, 0), 0);
+    assert_int_equal(commit_with(log, 2, EMFILE), 0);
+    assert_int_equal(read_mark(*state), 2);
+    assert_int_equal(fs.unlink(fs.ctx, mark_path), 0);
+    assert_int_equal(commit_with(log, 3, 0), 0);
+    assert_int_equal(read_mark(*state), 3);
+    assert_int_equal(commit_with(log, 4, EACCES), -EACCES);
+    txnlog_free(log);
+}
+
+static void test_D9_a_member_that_has_served_and_is_empty_is_in_doubt(void **state)
+{
+    const struct fsops *fs = fake_fs_ops(*state);
+    assert_int_equal(served_record(fs, "/d"), 0);
+    assert_false(start(*state, ONLY_VOTER).is_in_doubt);
+    assert_true(start(*state, MEMBER).is_in_doubt);
+    assert_int_equal(epochs_write_accepted(fs, dir, 1), 0);
+    assert_true(start(*state, MEMBER).is_in_doubt);
+    assert_int_equal(doubt_end(fs, dir), 0);
+    assert_false(start(*state, MEMBER).is_in_doubt);
+}
+
+static void test_D9_initialize_makes_a_member_new_again(void **state)
+{
+    assert_int_equal(served_record(fake_fs_ops(*state), "/d"), 0);
+    fake_fs_put(*state, "/d/initialize", "", 0);
+    for (int i = 0; i < 2; i++) {
+        const struct outcome found = start(*state, MEMBER);
+        assert_true(found.rc == 0 && !found.is_in_doubt);
+    }
+}
+
 #define ON_A_DISK(test) cmocka_unit_test_setup_teardown(test, fixture_setup, fixture_teardown)
 
 int main(void)
@@ -173,6 +244,10 @@ int main(void)
         ON_A_DISK(test_D9_a_cut_of_a_whole_txn_leaves_doubt_even_above_the_mark),
         ON_A_DISK(test_D11_an_only_voter_starts_despite_damage_above_the_mark),
         ON_A_DISK(test_D11_an_only_voter_changes_nothing_until_the_operator_consents),
+        ON_A_DISK(test_D10_an_unwritable_mark_stops_a_server_but_no_tool),
+        ON_A_DISK(test_D10_no_commit_succeeds_without_moving_the_mark),
+        ON_A_DISK(test_D9_a_member_that_has_served_and_is_empty_is_in_doubt),
+        ON_A_DISK(test_D9_initialize_makes_a_member_new_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
