@@ -10,7 +10,7 @@ int discard_history(const struct fsops *fs, const char *snapshot_dir, const char
 {
     const struct data_tree_config config = { 0 };
     struct data_tree *empty = data_tree_new(&config);
-    int rc = replaced_keep_all(fs, snapshot_dir, log_dir, -1);
+    int rc = replaced_keep_all(fs, snapshot_dir, log_dir, -1, REPLACED_BY_NEW_DATABASE);
     rc = rc != 0 ? rc : epochs_write_current(fs, snapshot_dir, 0);
     rc = rc != 0 ? rc : snapshot_write_tree(fs, snapshot_dir, empty, NULL, 0);
     data_tree_free(empty);

@@ -159,7 +159,7 @@ int rebuild_before_snap(const struct fsops *fs, const char *snapshot_dir, const 
 {
     int rc = shared_zxid > 0
                  ? replaced_keep_branch(fs, snapshot_dir, log_dir, shared_zxid, entry_bytes_max)
-                 : replaced_keep_all(fs, snapshot_dir, log_dir, -1);
+                 : replaced_keep_all(fs, snapshot_dir, log_dir, -1, REPLACED_BY_LEADER);
     return check_kept(log_dir, rc);
 }
 
@@ -171,7 +171,8 @@ int rebuild_after_snap(const struct fsops *fs, const char *snapshot_dir, const c
         if (rc != -ENOENT && rc != -EBADMSG) {
             return rc;
         }
-        rc = check_kept(log_dir, replaced_keep_all(fs, snapshot_dir, log_dir, zxid));
+        rc = check_kept(log_dir,
+                        replaced_keep_all(fs, snapshot_dir, log_dir, zxid, REPLACED_BY_LEADER));
         if (rc != 0) {
             return rc;
         }
