@@ -68,6 +68,17 @@ bool departure_is_overtaken(const struct departure *d, const struct data_tree *t
     return false;
 }
 
+bool departure_has_later_ephemeral(const struct departure *d, const struct data_tree *t)
+{
+    for (const struct znode *n = t->root; n; n = znode_next_below(t->root, n)) {
+        if (n->stat.czxid > d->zxid && !n->undigested &&
+            znode_kind(n->stat.ephemeral_owner) == ZNODE_EPHEMERAL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void departure_print(const struct departure *d, struct buf *out)
 {
     const int64_t fields[DEPARTURE_FIELDS] = { d->state, d->zxid, d->digest };

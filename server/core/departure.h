@@ -33,6 +33,10 @@ bool departure_matches(const struct departure *d, const struct data_tree *t);
  * Walks the whole tree. */
 bool departure_is_overtaken(const struct departure *d, const struct data_tree *t);
 
+/* Returns true if t has an ephemeral znode, other than a mount's pin, that was created after the
+ * departure's last txn. Walks the whole tree. */
+bool departure_has_later_ephemeral(const struct departure *d, const struct data_tree *t);
+
 /* Appends the line "\n#forced=1,STATE,ZXID,DIGEST", unless the state is DEPARTURE_NONE. */
 void departure_print(const struct departure *d, struct buf *out);
 /* Parses that line. Returns a zeroed struct if text has no valid one. */

@@ -216,6 +216,22 @@ static int compare_ids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+bool session_table_find_timeouts(const struct session_table *t, int32_t *min_ms, int32_t *max_ms)
+{
+    *min_ms = INT32_MAX;
+    *max_ms = 0;
+    for (size_t i = 0; i < t->by_id.used; i++) {
+        for (const struct hlink *l = t->by_id.buckets[i]; l; l = l->next) {
+            const struct session *s = list_entry(l, struct session, by_id);
+            if (!s->is_local) {
+                *min_ms = s->timeout_ms < *min_ms ? s->timeout_ms : *min_ms;
+                *max_ms = s->timeout_ms > *max_ms ? s->timeout_ms : *max_ms;
+            }
+        }
+    }
+    return *max_ms > 0;
+}
+
 void session_table_encode(const struct session_table *t, struct buf *out)
 {
     /* By id: the order in the hash table differs from server to server. */

@@ -92,6 +92,10 @@ void session_table_touch_all(struct session_table *t, int64_t now_ms);
 /* Appends the id and time-out of each session that was touched since the last call, as the reply to a PING has them. */
 void session_take_touched(struct session_table *t, struct buf *out);
 
+/* Finds the shortest and the longest time-out of the sessions that are not local. Returns false if
+ * there is no such session. */
+bool session_table_find_timeouts(const struct session_table *t, int32_t *min_ms, int32_t *max_ms);
+
 /* Appends the sessions as a snapshot has them: the count, then each id and time-out. Those that are only proposed are
  * left out. */
 void session_table_encode(const struct session_table *t, struct buf *out);

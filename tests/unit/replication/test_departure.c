@@ -4,7 +4,7 @@
 
 #define POINT 0x40000000a
 
-enum { OLD_SESSION = 7, NEW_SESSION = 8, STEPS_MAX = 2 };
+enum { OLD_SESSION = 7, NEW_SESSION = 8, STEPS_MAX = 2, TIMEOUT_MS = 4000 };
 
 /* Steps that are variants of an opcode. */
 enum { EPHEMERAL = -100, CONTAINER_WITH_DATA = -101 };
@@ -110,12 +110,12 @@ static void test_F14_the_stored_line(void **state)
 }
 
 /* Server 2 leads alone, with a list of epoch 100. */
-static void hear_invitation(struct fixture *f, struct departure departure)
+static void hear_survivor(struct fixture *f, struct departure departure, const char *lines)
 {
     struct buf text = BUF_EMPTY;
     buf_append_str(&text, "server.2=h2:1:2:participant\nversion=0\n#since=6400000000");
     departure_print(&departure, &text);
-    buf_append_str(&text, "\n#invited=2");
+    buf_append_str(&text, lines);
     const struct notification n = { .state = STATE_LEADING,
                                     .leader = 2,
                                     .peer_epoch = 101,
@@ -123,6 +123,16 @@ static void hear_invitation(struct fixture *f, struct departure departure)
                                     .config = { text.data, (int32_t)text.len } };
     step(f, (struct zab_event){ .type = ZAB_ON_NOTIFICATION, .notification = { 2, &n } });
     buf_fini(&text);
+}
+
+static void hear_invitation(struct fixture *f, struct departure departure)
+{
+    hear_survivor(f, departure, "\n#invited=2");
+}
+
+static void hear_idle_survivor(struct fixture *f, struct departure departure)
+{
+    hear_survivor(f, departure, "\n#idle=1\n#invited=2");
 }
 
 /* Returns the departure of a member that had the same data. */
@@ -188,6 +198,55 @@ static void test_F14_an_unapplied_write_postpones_the_answer(void **state)
     fini(&f);
 }
 
+static void test_F14_a_new_lock_is_kept_until_the_survivor_has_written(void **state)
+{
+    (void)state;
+    struct fixture f;
+    const struct departure departure = serve_with_data(&f);
+    session_add(&f.sessions, NEW_SESSION, TIMEOUT_MS, f.now_ms);
+    append(&f, (struct txn_step){ EPHEMERAL, NEW_SESSION, "/lock" });
+    hear_idle_survivor(&f, departure);
+    assert_true(f.z.is_serving && f.z.refusal == REFUSAL_IN_USE);
+    hear_invitation(&f, departure);
+    assert_int_equal(f.z.ensemble.active->voter_count, 1);
+    fini(&f);
+}
+
+static void test_F14_other_sessions_must_outlast_their_timeout_to_refuse(void **state)
+{
+    (void)state;
+    for (int expires = 0; expires < 2; expires++) {
+        struct fixture f;
+        const struct departure departure = serve_with_data(&f);
+        struct session *s = session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms);
+        hear_idle_survivor(&f, departure);
+        assert_true(f.z.is_serving && f.z.refused_version == 0);
+        f.z.serving_changed_ms -= TIMEOUT_MS + 3 * TICK_MS;
+        if (expires) {
+            session_remove(&f.sessions, s);
+        }
+        hear_idle_survivor(&f, departure);
+        assert_int_equal(f.z.is_serving, !expires);
+        assert_int_equal(f.z.refused_version == 0, expires);
+        fini(&f);
+    }
+}
+
+static void test_F14_sessions_delay_a_looking_member_only_for_their_timeout(void **state)
+{
+    (void)state;
+    struct fixture f;
+    const struct departure departure = serve_with_data(&f);
+    session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms);
+    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    hear_idle_survivor(&f, departure);
+    assert_int_equal(f.z.ensemble.active->voter_count, 3);
+    f.z.serving_changed_ms -= TIMEOUT_MS + 1;
+    hear_idle_survivor(&f, departure);
+    assert_int_equal(f.z.ensemble.active->voter_count, 1);
+    fini(&f);
+}
+
 static void test_S16_a_txn_before_the_zxid_of_the_tree_costs_a_snap(void **state)
 {
     (void)state;
@@ -209,6 +268,9 @@ int main(void)
         cmocka_unit_test(test_F14_a_member_with_a_new_write_refuses_in_every_role),
         cmocka_unit_test(test_F14_an_invitation_without_a_digest_is_refused),
         cmocka_unit_test(test_F14_an_unapplied_write_postpones_the_answer),
+        cmocka_unit_test(test_F14_a_new_lock_is_kept_until_the_survivor_has_written),
+        cmocka_unit_test(test_F14_other_sessions_must_outlast_their_timeout_to_refuse),
+        cmocka_unit_test(test_F14_sessions_delay_a_looking_member_only_for_their_timeout),
         cmocka_unit_test(test_S16_a_txn_before_the_zxid_of_the_tree_costs_a_snap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
