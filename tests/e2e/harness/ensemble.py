@@ -21,6 +21,7 @@ from .waiting import NO_SERVER, TIMEOUT, NotComing, start_client, wait_for
 ROLE_LINE = r" WARN +zab (looking for a|no) leader"
 # An elected server whose quorum needs a member that may have lost writes waits for all voters.
 WAITING_LINE = r" ERROR +zab waiting for server"
+GIVING_UP = r" WARN +store giving up"
 IN_DOUBT_LINE = r" WARN +store \S+ may lack acknowledged writes"
 
 # The timeouts of the usual zoo.cfg (20 s, 10 s and 40 s), in short ticks.
