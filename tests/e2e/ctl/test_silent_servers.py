@@ -253,8 +253,8 @@ def prepare_login(bench):
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
 @pytest.mark.parametrize("stall", ["leader", "disks", "follower's disk", "leader's disk"])
 def test_stall_moves_a_mount_only_if_a_quorum_answers_elsewhere(bench, new_site, stall, kind):
-    """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL. Apache's follower
-    answers without waiting for its own disk."""
+    """The stall spans a renewal, a probe and the grace period. On zkserver the mounts log in by SASL. Apache's members
+    answer without waiting for their own disks."""
     session_s = 24
     settings, *login = prepare_login(bench) if kind == "zkserver" else [{}]
     site = new_site(kind, prepare=lambda ensemble: [give_orders(bench, server) for server in ensemble.servers], **settings)
@@ -267,12 +267,14 @@ def test_stall_moves_a_mount_only_if_a_quorum_answers_elsewhere(bench, new_site,
     for server in disks:
         server.order.write_text("hang")
     time.sleep(session_s * (1 / 10 + 1 / 20 + 1 / 40) + 0.2)
+    moves = [kind == "zkserver" and stall == slow for slow in ("leader's disk", "follower's disk")]
+    wait_for("it has moved", lambda: all(LEFT in mount.process.log() for mount, must in zip(mounts, moves) if must))
     for server in disks:
         server.order.unlink()
     leader.process.signal(signal.SIGCONT)
     time.sleep(session_s / 20)
     site.finish(jobs)
-    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == [0, (stall, kind) == ("follower's disk", "zkserver")]
+    assert [mount.stats()["zkfs_reconnects_total"] for mount in mounts] == moves
 
 
 @pytest.mark.parametrize("kind", ["zkserver", "apache"])
