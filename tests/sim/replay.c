@@ -43,20 +43,35 @@ static _Noreturn void wrong(const struct replay *r, const struct op *op, const c
 
 /* ---- one txn ------------------------------------------------------------------------------------------- */
 
-static void note_change(void *arg, const struct tree_change *change)
+static struct change_seen *add_change(struct replay *r, int type, struct slice path)
 {
-    struct replay *r = arg;
     struct truth *t = &r->w->truth;
     if ((t->change_count & (t->change_count - 1)) == 0) {
         t->changes = xrealloc(t->changes, (size_t)(2 * t->change_count + 1) * sizeof(*t->changes));
     }
     struct change_seen *c = &t->changes[t->change_count++];
-    c->zxid = r->zxid;
-    c->type = change->type;
-    c->is_hidden = !acl_permits((struct acl_rules){ 0 }, change->acl, PERM_READ, VEC_NULL);
-    c->is_parent_hidden =
-        !acl_permits((struct acl_rules){ 0 }, change->parent_acl, PERM_READ, VEC_NULL);
-    snprintf(c->path, sizeof(c->path), "%.*s", change->path.len, (const char *)change->path.data);
+    *c = (struct change_seen){ .zxid = r->zxid, .type = type };
+    snprintf(c->path, sizeof(c->path), "%.*s", path.len, (const char *)path.data);
+    return c;
+}
+
+static bool hides(struct vec acl)
+{
+    return !acl_permits((struct acl_rules){ 0 }, acl, PERM_READ, VEC_NULL);
+}
+
+static void note_change(void *arg, const struct tree_change *change)
+{
+    struct change_seen *c = add_change(arg, change->type, change->path);
+    c->is_hidden = hides(change->acl);
+    c->is_parent_hidden = hides(change->parent_acl);
+}
+
+static void note_acl_change(void *arg, const struct acl_change *change)
+{
+    if (hides(change->old_acl) && !hides(change->acl)) {
+        add_change(arg, CHANGE_ADMITS, change->path);
+    }
 }
 
 static int64_t *find_id(const struct id_set *set, int64_t id)
@@ -388,18 +403,22 @@ static void check_watch(const struct world *w, const struct watch_seen *seen)
     const struct truth *t = &w->truth;
     int64_t zxid = INT64_MAX;
     bool is_silent = false;
+    bool is_admitted = false;
     for (int64_t i = 0; i < t->change_count && zxid == INT64_MAX; i++) {
         const struct change_seen *c = &t->changes[i];
-        if (c->zxid > seen->set_zxid && concerns(seen, c)) {
+        if (c->type == CHANGE_ADMITS) {
+            is_admitted |= c->zxid > seen->set_zxid && strcmp(seen->path, c->path) == 0;
+        } else if (c->zxid > seen->set_zxid && concerns(seen, c)) {
             zxid = c->zxid;
             is_silent = strcmp(seen->path, c->path) == 0 ? c->is_hidden : c->is_parent_hidden;
         }
     }
-    if (seen->has_fired && zxid == INT64_MAX) {
+    /* A server that restores a watch on an unreadable node cannot know what was withheld. */
+    if (seen->has_fired && zxid == INT64_MAX && !(seen->was_restored && is_admitted)) {
         sim_fail(w, "user %d: a watch on %s fired without a change", seen->user, seen->path);
     }
     if (is_silent) {
-        return; /* unless it is set again after a reconnect, which tells of what was missed */
+        return; /* the event comes once the user may read again, or after a reconnect */
     }
     if (zxid <= seen->seen_zxid) {
         sim_fail(w,
@@ -456,7 +475,8 @@ void replay_committed(struct world *w)
     struct data_tree_config config = { .hash_seed = w->seed, .extended_types = true };
     struct replay r = { .w = w, .tree = data_tree_new(&config) };
     struct txn txn;
-    r.tree->observer = (struct tree_observer){ .changed = note_change, .arg = &r };
+    r.tree->observer =
+        (struct tree_observer){ .changed = note_change, .acl_changed = note_acl_change, .arg = &r };
     sort_ops(&r);
     for (int64_t i = 0; i < t->committed_count; i++) {
         if (t->is_restored && !r.is_restored && t->committed[i] > t->restored_zxid) {

@@ -102,13 +102,17 @@ struct watch_seen {
     int64_t set_zxid;
     int64_t seen_zxid; /* the newest the user had been shown when it fired or ended */
     bool has_fired;
+    bool was_restored; /* by a setWatches */
 };
+
+/* A new ACL has made the node readable again. */
+enum { CHANGE_ADMITS = 0 };
 
 struct change_seen {
     int64_t zxid;
-    int type;
+    int type; /* an event type, or CHANGE_ADMITS */
     char path[32];
-    bool is_hidden;        /* users may not read the node: a watch on it goes without an event */
+    bool is_hidden;        /* users may not read the node, so its event is withheld */
     bool is_parent_hidden; /* the same for a child watch of the parent */
 };
 

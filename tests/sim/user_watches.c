@@ -83,6 +83,7 @@ void user_set_watches(struct world *w, struct user *u)
         int kind = u->watches[i].is_child ? 2 : u->watches[i].had_node ? 0 : 1;
         put_slice(&lists[kind], slice_of_str(u->watches[i].path));
         counts[kind]++;
+        u->watches[i].was_restored = true;
     }
     world_saw(w, SEEN_WATCH_SET_AGAIN);
     user_begin_op(w, u, &frame, OP_SET_WATCHES, "");
