@@ -111,7 +111,8 @@ def test_open_files_survive_a_takeover_from_a_released_daemon(new_mount, zk, rel
         upgrade(mount, how)
 
         assert mount.session_id() == session
-        assert os.read(fds["read"], 100) == b" version\n"
+        # With page_cache, the reader has continued in the new version since the lock was taken.
+        assert os.read(fds["read"], 100) == (b"" if "page_cache" in options else b" version\n")
         assert os.fstat(fds["read"]).st_ino == number
         assert is_locked(other / "app/job")
         zk.set("/app/polled", b"changed")
