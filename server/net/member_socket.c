@@ -5,7 +5,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-enum { UNACKNOWLEDGED_MS_MAX = 5000, IDLE_SECONDS = 5, PROBE_SECONDS = 1 };
+enum { IDLE_SECONDS = 5, PROBE_SECONDS = 1 };
 
 /* Linux has this option since 6.15, and accepts nothing below a second. */
 #ifndef TCP_RTO_MAX_MS
@@ -30,7 +30,7 @@ void member_socket_tune(int fd)
     int on = 1;
     int idle = IDLE_SECONDS;
     int probe = PROBE_SECONDS;
-    unsigned timeout_ms = UNACKNOWLEDGED_MS_MAX;
+    unsigned timeout_ms = MEMBER_SOCKET_SILENCE_MS;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));

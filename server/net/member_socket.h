@@ -4,6 +4,8 @@
 
 #include "server/net/peer_address.h"
 
+enum { MEMBER_SOCKET_SILENCE_MS = 5000 };
+
 /* Options of a socket between two servers: no delay, early retransmission, and an end within seconds
  * when the other host is gone without a word. Without that, TCP would try for a quarter of an hour, and for
  * up to two minutes after a network came back. None of them is worth refusing a connection for. */
