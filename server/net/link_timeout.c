@@ -11,7 +11,7 @@
 
 enum { CHECK_EVERY_MS = 500 };
 
-/* An idle link has been silent for long before it loses a single packet, so several must be lost. */
+/* An idle link is long silent before it loses a single packet, so several must be lost. */
 enum { RETRANSMISSIONS_MIN = 3, PROBES_MIN = 2 };
 
 static bool is_host_gone(int fd)
