@@ -152,6 +152,19 @@ def test_eagain_of_another_call_is_no_taken_lock(bench, new_mount):
     assert done.returncode == 69 and "Resource temporarily unavailable" in done.stderr
 
 
+@pytest.mark.no_sanitizer("the leak check needs a process too")
+def test_lock_explains_every_lack_of_processes(bench, new_mount):
+    mount = new_mount(options=["allow_other", "umask=0"])
+    bench.folder.parent.chmod(0o755)
+    uid = 100_000 + os.getpid()  # the limit counts all processes of the user
+    lock = [shutil.copy(ZKFSCTL, bench.folder), "lock", mount / "l", "--nonblock", "--", "true"]
+    for limit in range(1, 8):
+        user = ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "prlimit", f"--nproc={limit}"]
+        done = bench.run([*user, *lock], check=False)
+        assert (done.returncode == 0) != ("Resource temporarily unavailable" in done.stderr), limit
+    assert done.returncode == 0
+
+
 def test_first_install_in_an_outage_warns_and_stays_private(bench, ctl, new_mount, tap, zk):
     bench.expect_log(BROKEN_LINE)
     zk.create("/dir/main", b"1", makepath=True)
