@@ -11,6 +11,7 @@
 #include "common/assert.h"
 #include "common/clock.h"
 #include "common/log.h"
+#include "common/tcp_resend.h"
 #include "common/xalloc.h"
 #include "server/net/frame.h"
 
@@ -117,6 +118,7 @@ void client_conn_close(struct client_conn *conn)
     }
     conn->state = CLIENT_CONN_CLOSED;
     loop_timer_cancel(conn->env->loop, &conn->timer);
+    tcp_resend_as_usual(conn->channel.io.fd);
     channel_close(&conn->channel);
     count_output(conn, 0);
     list_remove(&conn->ready_link);

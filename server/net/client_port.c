@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/tcp_resend.h"
 
 /* The limits of client_conn.h. OUT_BYTES_MAX leaves room for several listings of the largest directories. The timeout
  * outlasts TCP's retransmissions on a congested link. */
@@ -78,8 +79,7 @@ static void tune(const struct client_port *port, int fd)
 {
     int on = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    /* An exponential back-off would delay a lost reply far beyond the end of a blip. */
-    setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof(on));
+    tcp_resend_sooner(fd);
     if (port->keepalive) {
         setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     }

@@ -358,7 +358,7 @@ def test_blips_end_no_job(new_site, victim):
     host = "h" if victim == "mount" else leader.host.name
     blip = {way: Weather(loss=1.0) for way in itertools.permutations([*SERVERS, "h"], 2) if host in way}
     for number in range(4):
-        time.sleep(7 + number / 8)
+        time.sleep(4 + number / 8)
         site.network.set_weather({**calm, **blip})
         time.sleep(1.95)
         site.network.set_weather(calm)
