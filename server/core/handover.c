@@ -36,7 +36,7 @@ void handover_let_clients_go(struct zab *z)
     if (handover_is_holding(z)) {
         handover_cancel(z);
         z->is_serving = false;
-        z->serving_changed_ms = z->now_ms;
+        z->served_until_ms = z->now_ms;
         zab_add(z, ZAB_DO_SERVE)->on = false;
     }
 }

@@ -63,6 +63,7 @@ void peer_on_session_created(struct peer *p, int64_t session_id, int32_t timeout
 {
     struct session *s = session_add(&p->sessions, session_id, timeout_ms, p->now_ms);
     struct session *local = session_find(&p->locals, session_id);
+    s->is_heard |= p->is_serving || local; /* otherwise the txn may be an old one */
     if (!local) {
         return;
     }

@@ -68,7 +68,8 @@ struct session *session_find(const struct session_table *t, int64_t id)
 
 void session_touch(struct session_table *t, struct session *s, int64_t now_ms)
 {
-    if (t->reports_touches && list_is_empty(&s->touched)) {
+    s->is_heard |= s->client != NULL;
+    if (t->reports_touches && s->is_heard && list_is_empty(&s->touched)) {
         list_push_back(&t->touched, &s->touched);
     }
     /* A time-out may come from another server, or from a file. */
@@ -216,20 +217,31 @@ static int compare_ids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-bool session_table_find_timeouts(const struct session_table *t, int32_t *min_ms, int32_t *max_ms)
+int32_t session_table_find_timeout_ms(const struct session_table *t)
 {
-    *min_ms = INT32_MAX;
-    *max_ms = 0;
+    int32_t max_ms = 0;
     for (size_t i = 0; i < t->by_id.used; i++) {
         for (const struct hlink *l = t->by_id.buckets[i]; l; l = l->next) {
             const struct session *s = list_entry(l, struct session, by_id);
-            if (!s->is_local) {
-                *min_ms = s->timeout_ms < *min_ms ? s->timeout_ms : *min_ms;
-                *max_ms = s->timeout_ms > *max_ms ? s->timeout_ms : *max_ms;
+            if (!s->is_local && s->timeout_ms > max_ms) {
+                max_ms = s->timeout_ms;
             }
         }
     }
-    return *max_ms > 0;
+    return max_ms;
+}
+
+bool session_table_has_heard(const struct session_table *t)
+{
+    for (size_t i = 0; i < t->by_id.used; i++) {
+        for (const struct hlink *l = t->by_id.buckets[i]; l; l = l->next) {
+            const struct session *s = list_entry(l, struct session, by_id);
+            if (!s->is_local && s->is_heard) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 void session_table_encode(const struct session_table *t, struct buf *out)

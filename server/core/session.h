@@ -30,6 +30,7 @@ struct session {
     int64_t expiry_tick; /* the tick at whose end it dies without another touch */
     bool is_proposed;    /* on the leader: its createSession is not in the tree yet */
     bool closing;        /* a closeSession was prepared: later writes of it fail (W1) */
+    bool is_heard;       /* a client has used it since this server started */
     int64_t owner_sid;   /* on the leader: the server of its client, or SESSION_OWNER_UNKNOWN */
     struct list touched; /* in session_table.touched, on a learner */
     bool is_local;     /* only this server knows it */
@@ -42,7 +43,7 @@ struct session_table {
     struct list ring[SESSION_RING];
     int32_t tick_ms;
     int64_t proposed_count;
-    struct list touched; /* sessions active since the leader was last told (W3) */
+    struct list touched;  /* heard sessions active since the leader was last told (W3) */
     bool reports_touches; /* a learner's table: it collects them */
     int64_t swept_tick; /* buckets up to here have been looked at */
     int64_t next_id;
@@ -92,9 +93,10 @@ void session_table_touch_all(struct session_table *t, int64_t now_ms);
 /* Appends the id and time-out of each session that was touched since the last call, as the reply to a PING has them. */
 void session_take_touched(struct session_table *t, struct buf *out);
 
-/* Finds the shortest and the longest time-out of the sessions that are not local. Returns false if
- * there is no such session. */
-bool session_table_find_timeouts(const struct session_table *t, int32_t *min_ms, int32_t *max_ms);
+/* Returns the longest time-out of the sessions that are not local, or 0 if there is none. */
+int32_t session_table_find_timeout_ms(const struct session_table *t);
+/* Returns true if a client has been heard on a session that is not local. */
+bool session_table_has_heard(const struct session_table *t);
 
 /* Appends the sessions as a snapshot has them: the count, then each id and time-out. Those that are only proposed are
  * left out. */

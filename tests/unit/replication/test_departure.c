@@ -212,39 +212,35 @@ static void test_F14_a_new_lock_is_kept_until_the_survivor_has_written(void **st
     fini(&f);
 }
 
-static void test_F14_other_sessions_must_outlast_their_timeout_to_refuse(void **state)
-{
-    (void)state;
-    for (int expires = 0; expires < 2; expires++) {
-        struct fixture f;
-        const struct departure departure = serve_with_data(&f);
-        struct session *s = session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms);
-        hear_idle_survivor(&f, departure);
-        assert_true(f.z.is_serving && f.z.refused_version == 0);
-        f.z.serving_changed_ms -= TIMEOUT_MS + 3 * TICK_MS;
-        if (expires) {
-            session_remove(&f.sessions, s);
-        }
-        hear_idle_survivor(&f, departure);
-        assert_int_equal(f.z.is_serving, !expires);
-        assert_int_equal(f.z.refused_version == 0, expires);
-        fini(&f);
-    }
-}
-
-static void test_F14_sessions_delay_a_looking_member_only_for_their_timeout(void **state)
+static void test_F14_a_follower_refuses_only_for_a_heard_session(void **state)
 {
     (void)state;
     struct fixture f;
     const struct departure departure = serve_with_data(&f);
-    session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms);
-    step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+    struct session *s = session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms);
     hear_idle_survivor(&f, departure);
-    assert_int_equal(f.z.ensemble.active->voter_count, 3);
-    f.z.serving_changed_ms -= TIMEOUT_MS + 1;
+    assert_true(f.z.is_serving && f.z.refused_version == 0);
+    s->is_heard = true;
     hear_idle_survivor(&f, departure);
-    assert_int_equal(f.z.ensemble.active->voter_count, 1);
+    assert_true(f.z.is_serving && f.z.refusal == REFUSAL_IN_USE);
     fini(&f);
+}
+
+static void test_F14_only_live_sessions_delay_a_looking_member(void **state)
+{
+    (void)state;
+    for (int is_heard = 0; is_heard < 2; is_heard++) {
+        struct fixture f;
+        const struct departure departure = serve_with_data(&f);
+        session_add(&f.sessions, OLD_SESSION, TIMEOUT_MS, f.now_ms)->is_heard = is_heard;
+        step(&f, (struct zab_event){ .type = ZAB_ON_LINK_DOWN, .link = f.link });
+        hear_idle_survivor(&f, departure);
+        assert_int_equal(f.z.ensemble.active->voter_count, is_heard ? 3 : 1);
+        f.z.served_until_ms -= TIMEOUT_MS + 1;
+        hear_idle_survivor(&f, departure);
+        assert_int_equal(f.z.ensemble.active->voter_count, 1);
+        fini(&f);
+    }
 }
 
 static void test_S16_a_txn_before_the_zxid_of_the_tree_costs_a_snap(void **state)
@@ -269,8 +265,8 @@ int main(void)
         cmocka_unit_test(test_F14_an_invitation_without_a_digest_is_refused),
         cmocka_unit_test(test_F14_an_unapplied_write_postpones_the_answer),
         cmocka_unit_test(test_F14_a_new_lock_is_kept_until_the_survivor_has_written),
-        cmocka_unit_test(test_F14_other_sessions_must_outlast_their_timeout_to_refuse),
-        cmocka_unit_test(test_F14_sessions_delay_a_looking_member_only_for_their_timeout),
+        cmocka_unit_test(test_F14_a_follower_refuses_only_for_a_heard_session),
+        cmocka_unit_test(test_F14_only_live_sessions_delay_a_looking_member),
         cmocka_unit_test(test_S16_a_txn_before_the_zxid_of_the_tree_costs_a_snap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

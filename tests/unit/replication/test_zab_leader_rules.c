@@ -478,7 +478,9 @@ static void test_W3_a_follower_tells_each_session_that_was_active_once(void **st
     struct quorum_packet p;
     follow_to_broadcast(&f, 1);
     f.sessions.reports_touches = true;
+    session_add(&f.sessions, 0x66, 5000, f.now_ms); /* its client has not been heard */
     struct session *s = session_add(&f.sessions, 0x77, 5000, f.now_ms);
+    s->is_heard = true;
     session_touch(&f.sessions, s, f.now_ms);
     session_touch(&f.sessions, s, f.now_ms);
     receive(&f, ZAB_PING, 0);
