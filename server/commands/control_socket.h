@@ -25,7 +25,7 @@
 #include <sys/types.h>
 #include <sys/un.h>
 
-enum { CONTROL_LINE_BYTES_MAX = 256, CONTROL_SOCKET_PLACES = 2 };
+enum { CONTROL_LINE_BYTES_MAX = 512, CONTROL_SOCKET_PLACES = 2 };
 
 struct control_address {
     char *path; /* owned */

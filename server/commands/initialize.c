@@ -12,6 +12,7 @@
 #include "common/owner.h"
 #include "common/xalloc.h"
 #include "server/store/number_file.h"
+#include "server/store/served.h"
 #include "server/commands/data_dirs.h"
 #include "server/commands/new_file.h"
 #include "server/commands/tool_config.h"
@@ -160,12 +161,22 @@ static int write_join_marker(const char *log_dir)
     return err;
 }
 
+/* A script may run the command before every start, so only --force makes a member new again. */
+static void tell_of_past(const struct config *cfg, const struct options *options)
+{
+    if (!options->is_forced && !options->joins && served_exists(&fsops_posix, cfg->data_dir) == 1) {
+        printf("This member has had a leader, so without its data it waits for the other voters. "
+               "Only to start afresh with an empty tree, run this command with --force\n");
+    }
+}
+
 static bool initialize(const struct config *cfg, const struct options *options)
 {
     struct data_dirs dirs;
     if (!data_dirs_claim(cfg, &dirs)) {
         return false;
     }
+    tell_of_past(cfg, options);
     const char *found = find_data(cfg, &dirs);
     if (found && !options->is_forced) {
         bool is_right = is_done(cfg, options, found);
@@ -183,6 +194,9 @@ static bool initialize(const struct config *cfg, const struct options *options)
     } else if (ok) {
         printf("No myid provided, be sure to specify it in %s/myid if using non-standalone\n",
                cfg->data_dir);
+    }
+    if (ok && err == 0 && options->is_forced && !options->joins) {
+        err = served_forget(&fsops_posix, cfg->data_dir);
     }
     if (ok && err == 0) {
         err = options->joins ? write_join_marker(cfg->log_dir)

@@ -18,6 +18,8 @@
 
 static const char module[] = "control";
 
+enum { REQUEST_BYTES_MAX = 256 };
+
 struct control_port {
     struct admin *admin;
     struct control_address address;
@@ -36,7 +38,7 @@ struct control_conn {
     int64_t zxid;       /* the zxid that the requested snapshot must include */
     int64_t session_id; /* the session that a close-session request is closing */
     size_t len;
-    char line[CONTROL_LINE_BYTES_MAX];
+    char line[REQUEST_BYTES_MAX];
 };
 
 static void conn_free(struct control_conn *c)
@@ -86,7 +88,8 @@ static void on_status(struct control_conn *c)
         reply(c,
               "error it waits for server.%" PRId64 ", because server.%" PRId64 " may have lost "
               "writes. Start all voters. If one is gone for good, start it with an empty disk, or "
-              "remove its line and run `zkserver force-members`",
+              "remove its line and run `zkserver force-members`. Only to start afresh with an "
+              "empty tree, stop all members, and run `zkserver initialize --force` on each",
               wait.absent_sid, wait.doubted_sid);
     } else if (zab_is_synchronising(z) && z->learner.state == LEARNER_INFO) {
         reply(c,

@@ -151,6 +151,30 @@ def test_two_members_without_version_2_wait_for_the_third(bench, new_ensemble, h
     assert "/paid" in ensemble.wait_until_serving().assert_equal_trees()
 
 
+@pytest.mark.parametrize("keeps_directory", [False, True])
+def test_only_a_forced_initialize_lets_emptied_members_start_afresh(bench, new_ensemble, keeps_directory):
+    bench.expect_log(r" ERROR +zab waiting for server.3")
+    ensemble = new_ensemble()
+    pair = ensemble.servers[:2]
+    put(ensemble.start().leader(), "/paid")
+    ensemble.close()
+    for server in pair:
+        empty(server)
+        if keeps_directory:
+            (server.data / "version-2").mkdir()
+        assert "--force" in bench.run([ZKSERVER, "initialize", server.config]).stdout
+        server.start(wait=False)
+    wait_for("they name the remedy", lambda: any("`zkserver initialize --force`" in server.process.log() for server in pair))
+    statuses = [bench.run([ZKSERVER, "status", server.config], check=False) for server in pair]
+    assert any("`zkserver initialize --force` on each" in done.stdout + done.stderr for done in statuses)
+    assert not any(server.serves() for server in pair)
+    ensemble.close()
+    for server in pair:
+        bench.run([ZKSERVER, "initialize", "--force", server.config])
+        server.start(wait=False)
+    assert ensemble.client([ensemble.leader()]).get_children("/") == ["zookeeper"]
+
+
 def block_the_mark(server):
     """A directory cannot be written even by root."""
     mark = server.data / "version-2/ackedZxid"

@@ -219,14 +219,12 @@ static void test_D9_a_member_that_has_served_and_is_empty_is_in_doubt(void **sta
     assert_false(start(*state, MEMBER).is_in_doubt);
 }
 
-static void test_D9_initialize_makes_a_member_new_again(void **state)
+static void test_D9_the_marker_of_initialize_does_not_make_a_member_new(void **state)
 {
     assert_int_equal(served_record(fake_fs_ops(*state), "/d"), 0);
     fake_fs_put(*state, "/d/initialize", "", 0);
-    for (int i = 0; i < 2; i++) {
-        const struct outcome found = start(*state, MEMBER);
-        assert_true(found.rc == 0 && !found.is_in_doubt);
-    }
+    const struct outcome found = start(*state, MEMBER);
+    assert_true(found.rc == 0 && found.is_in_doubt);
 }
 
 #define ON_A_DISK(test) cmocka_unit_test_setup_teardown(test, fixture_setup, fixture_teardown)
@@ -247,7 +245,7 @@ int main(void)
         ON_A_DISK(test_D10_an_unwritable_mark_stops_a_server_but_no_tool),
         ON_A_DISK(test_D10_no_commit_succeeds_without_moving_the_mark),
         ON_A_DISK(test_D9_a_member_that_has_served_and_is_empty_is_in_doubt),
-        ON_A_DISK(test_D9_initialize_makes_a_member_new_again),
+        ON_A_DISK(test_D9_the_marker_of_initialize_does_not_make_a_member_new),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
