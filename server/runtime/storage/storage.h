@@ -110,6 +110,9 @@ int storage_start(struct storage *s);
  * tree is thus durable before the server reports that it is ready. The core (struct peer) must have
  * been started. */
 void storage_begin_first_snapshot(struct storage *s);
+/* Takes a member out of the quorum until its disk works, if the start had no room for the mark
+ * (D10). Call it before the loop runs. */
+void storage_check_mark(struct storage *s);
 /* Syncs the log, stops the storage threads, and handles their last events. */
 void storage_stop(struct storage *s);
 /* Removes the timers and the event queue. */

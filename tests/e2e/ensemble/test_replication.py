@@ -435,6 +435,27 @@ def small_disk(bench):
         subprocess.run(["umount", "-l", point], check=False)
 
 
+def test_a_member_without_room_for_its_mark_starts_and_waits(small_disk, new_ensemble, bench):
+    bench.expect_log(r" ERROR .*No space left", r" WARN +server (cannot write|writing no) snapshot")
+    three = new_ensemble(preAllocSize=256)
+    victim = three.servers[0]
+    small_disk(victim)
+    three.start_led_by_the_last()
+    victim.stop()
+    mark = victim.data / "version-2/ackedZxid"
+    mark.unlink()
+    (victim.data / "hasServed").unlink()
+    bench.run(["cp", "/dev/zero", victim.data / "ballast"], check=False)
+    victim.start(wait=False)
+    wait_for("it waits", lambda: "cannot write ackedZxid, leaving the quorum" in victim.process.log())
+    assert not victim.serves()
+    (victim.data / "ballast").unlink()
+    wait_for("it is back", victim.is_serving)
+    assert mark.read_text()
+    three.assert_equal_trees()
+    three.close()
+
+
 @pytest.mark.parametrize("role", ["follower", "leader"])
 def test_a_full_disk_takes_one_server_out_until_there_is_room(small_disk, new_ensemble, bench, role):
     bench.expect_log(r" ERROR .*No space left", r" WARN +server cannot write snapshot")
