@@ -514,6 +514,7 @@ static int reload(struct world *w, struct node *n)
     }
     struct history_tail tail = { .entries = BUF_EMPTY };
     node_read_tail(w, n, state.last_zxid, &tail);
+    n->is_blank = state.abstains; /* a snapshot may be whole although saving it has failed */
     node_replace_tree(w, n, &state);
     node_reopen_log(n, state.last_zxid);
     const struct zab_start disk = { state.last_zxid,     epochs.accepted, epochs.current,   &tail,
