@@ -609,6 +609,14 @@ def test_check_config_looks_at_the_directories(ours, tool):
     ]
 
 
+def test_check_config_reports_an_unwritable_mark(ours, tool):
+    """A directory cannot be written even by root."""
+    mark = ours.folder / "txns/version-2/ackedZxid"
+    mark.mkdir(parents=True)
+    status, text = tool("check-config")
+    assert status == 2 and f"cannot write to {mark}: Is a directory" in text
+
+
 def test_a_misspelt_data_directory(ours, tool):
     """Would be an empty server beside the data."""
     ours.start()
