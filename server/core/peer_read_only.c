@@ -9,10 +9,11 @@ static bool has_no_leader(const struct peer *p)
     return p->zab.role == STATE_LOOKING && !p->zab.is_draining;
 }
 
-/* D9: readers would take an empty tree for the ensemble's. */
-static bool has_lost_its_tree(const struct peer *p)
+/* Readers would take an emptied tree (D9) or an unrelated one for the ensemble's. After the zxids of
+ * an unrelated one, the other members could also refuse them for good. */
+static bool has_wrong_tree(const struct peer *p)
 {
-    return p->zab.is_in_doubt && p->zab.history.logged_zxid == 0;
+    return p->zab.is_stranger || (p->zab.is_in_doubt && p->zab.history.logged_zxid == 0);
 }
 
 void peer_settle_read_only(struct peer *p)
@@ -20,7 +21,7 @@ void peer_settle_read_only(struct peer *p)
     if (!p->config.read_only_enabled) {
         return;
     }
-    if (!has_no_leader(p) || has_lost_its_tree(p)) {
+    if (!has_no_leader(p) || has_wrong_tree(p)) {
         p->read_only_at_ms = INT64_MAX;
         if (p->is_read_only) {
             p->is_read_only = false;

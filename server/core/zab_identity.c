@@ -111,6 +111,8 @@ bool zab_admit_vote(struct zab *z, int64_t sid, const struct notification *n)
         zab_look(z, "another member has data, and this one has never had a znode");
         return false;
     }
+    z->is_stranger |= verdict == IDENTITY_CONFLICT && is_voter && n->state == STATE_LEADING &&
+                      z->role == STATE_LOOKING;
     /* Log the unrelated database if the servers cannot resolve the conflict by themselves. They
      * cannot if both have data. They also cannot if only this server has data but is not a voter,
      * because a leader discards its database only for a voter. */

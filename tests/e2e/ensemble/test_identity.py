@@ -4,7 +4,7 @@ import pytest
 
 from harness.bench import ZKSERVER
 from harness.members import Filed
-from harness.waiting import wait_for
+from harness.waiting import holds_for, wait_for
 
 OURS, APACHE = "zkserver", "apache"
 THREE = (1, 2, 3)
@@ -97,7 +97,7 @@ def test_unrelated_trees_with_data_refuse_each_other(bench):
 
 def test_an_ensemble_refuses_a_host_with_other_data(bench):
     bench.expect_log(REFUSAL)
-    ensemble = Filed(bench, [OURS] * 3)
+    ensemble = Filed(bench, [OURS] * 3, **{"readonlymode.enabled": "true"})
     run_standalone(ensemble, 3, "/other")
     ensemble.start_some((1, 2), THREE)
     client = ensemble.client(ensemble.servers[:2])
@@ -109,7 +109,8 @@ def test_an_ensemble_refuses_a_host_with_other_data(bench):
     stranger = ensemble.servers[2]
     wait_for("it refuses", lambda: "its database is unrelated" in stranger.process.log())
     assert sorted(ensemble.client(ensemble.servers[:2]).get_children("/")) == ["paid", "zookeeper"]
-    assert ensemble.mode(stranger) is None
+    # Without a leader, a member would begin to serve read-only clients after two seconds.
+    wait_for("it serves nobody", lambda: holds_for(3, lambda: ensemble.mode(stranger) is None))
     ensemble.close()
     ensemble.write_file(stranger, ())
     assert stranger.start().client().exists("/other")
