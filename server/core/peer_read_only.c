@@ -9,8 +9,8 @@ static bool has_no_leader(const struct peer *p)
     return p->zab.role == STATE_LOOKING && !p->zab.is_draining;
 }
 
-/* Readers would take an emptied tree (D9) or an unrelated one for the ensemble's. After the zxids of
- * an unrelated one, the other members could also refuse them for good. */
+/* Readers would take an emptied tree (D9) or an unrelated one for the ensemble's. Once they had
+ * seen the zxids of an unrelated one, the other members could also refuse them for good. */
 static bool has_wrong_tree(const struct peer *p)
 {
     return p->zab.is_stranger || (p->zab.is_in_doubt && p->zab.history.logged_zxid == 0);
