@@ -174,6 +174,7 @@ static void test_ZAB_17_it_ends_when_there_is_a_leader(void **state)
     (void)state;
     struct world w;
     init_read_only(&w);
+    w.peer->zab.current_epoch = 1; /* or the first vote would show that its disk was emptied (D9) */
     struct client *c = reader(&w);
     vote_of(&w, 2, STATE_FOLLOWING);
     assert_true(w.peer->is_read_only);
